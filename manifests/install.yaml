@@ -7447,6 +7447,11 @@ spec:
                   them. The operator never removes partitions. If omitted, the topic
                   keeps the partitions that it has.
                 properties:
+                  dryRun:
+                    default: false
+                    description: If true, the autoscaler reports its decisions but
+                      adds no partitions.
+                    type: boolean
                   keyOrder:
                     default: Strict
                     description: Whether the records of one key must stay in one partition.
@@ -7470,8 +7475,8 @@ spec:
                     description: The produce rate that one partition should handle,
                       as a Kubernetes quantity such as `10Mi`. The operator adds partitions
                       when the rate exceeds the target for a minute, or twice the
-                      target for a few seconds. If omitted, the produce rate does
-                      not add partitions.
+                      target for 30 seconds. If omitted, the produce rate does not
+                      add partitions.
                     maxLength: 32
                     maximum: 999999999999999
                     minimum: 1
@@ -7481,10 +7486,10 @@ spec:
                     - message: must be a size such as 10Gi or 500M
                       rule: type(self) in [type(0)] || isQuantity(self)
                   targetLagSeconds:
-                    description: 'The lag in seconds that a consumer group may have.
-                      The operator adds partitions only if that can help: the group
-                      has a consumer for each partition, all partitions make progress,
-                      and most of them lag. If omitted, lag does not add partitions.'
+                    default: 60
+                    description: The lag in seconds that a consumer group may have.
+                      The operator adds partitions only if the group falls further
+                      behind although it has a consumer for each partition.
                     format: int32
                     maximum: 86400
                     minimum: 1
@@ -7492,10 +7497,6 @@ spec:
                 required:
                 - maxPartitions
                 type: object
-                x-kubernetes-validations:
-                - message: Autoscaling needs a target. Set targetBytesPerSecondPerPartition,
-                    targetLagSeconds, or both.
-                  rule: has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)
               bootstrapServers:
                 description: The addresses of any Kafka cluster, as `host:port,host:port`.
                   Omit it if you set `cluster`. It cannot be changed or removed. On

@@ -40,11 +40,10 @@ DECISIONS = {
     "ClusterIsFull": ("The cluster has no room", WARNING),
     "KeyOrderStrict": ("Blocked by keyOrder: Strict", WARNING),
     "Compacted": ("Blocked by compaction", WARNING),
-    "CleanupPolicyUnknown": ("The cleanup policy is unknown", WARNING),
     "FewerConsumersThanPartitions": ("The group needs more consumers", WARNING),
     "ConsumerStuck": ("A consumer is stuck", WARNING),
-    "ConsumersUnknown": ("The consumers are unknown", NEUTRAL),
-    "FewPartitionsBehind": ("Only a few partitions lag", WARNING),
+    "HotPartition": ("One partition is hot", WARNING),
+    "GrowthWouldNotHelp": ("More partitions would not help", WARNING),
     "PartitionCountInUse": ("Growth needs approval", WARNING),
     "ReadersUnknown": ("The readers are unknown", WARNING),
 }

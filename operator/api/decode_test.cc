@@ -343,8 +343,7 @@ TEST(DecodeTest, ValidatesAutoscalingLikeTheCrd) {
   EXPECT_THAT(TopicFaults(R"({"cluster":"c","partitions":8,"autoscaling":
                               {"maxPartitions":6,"targetBytesPerSecondPerPartition":"10Mi"}})"),
               ElementsAre("spec.autoscaling.maxPartitions: must be at least spec.partitions, which is 8"));
-  EXPECT_THAT(TopicFaults(R"({"cluster":"c","autoscaling":{"maxPartitions":6}})"),
-              ElementsAre(HasSubstr("spec.autoscaling: must have targetBytesPerSecondPerPartition")));
+  EXPECT_THAT(TopicFaults(R"({"cluster":"c","autoscaling":{"maxPartitions":6}})"), ElementsAre());
 }
 
 }  // namespace

@@ -41,12 +41,15 @@ struct PreserveKeyOrder {
 // Records how a Topic came to manage its Kafka topic.
 enum class TopicOrigin { kCreated, kAdopted };
 
-// Configures the autoscaling of partitions. At least one target is set.
+inline constexpr int32_t kDefaultTargetLagSeconds = 60;
+
+// Configures the autoscaling of partitions.
 struct TopicAutoscaling {
   int32_t max_partitions = 0;
   std::optional<std::string> target_bytes_per_second;  // A Kubernetes quantity for each partition.
-  std::optional<int32_t> target_lag_seconds;
+  int32_t target_lag_seconds = kDefaultTargetLagSeconds;
   KeyOrder key_order = KeyOrder::kStrict;
+  bool dry_run = false;  // If true, the autoscaler reports its decisions but adds no partition.
 };
 
 inline constexpr int32_t kDefaultDeletionGraceSeconds = 24 * 3600;

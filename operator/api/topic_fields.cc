@@ -56,10 +56,6 @@ std::span<const CelRule> TopicNameRules() {
   return kRules;
 }
 
-constexpr CelRule kAutoscalingRules[] = {
-    {"has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)",
-     "Autoscaling needs a target. Set targetBytesPerSecondPerPartition, targetLagSeconds, or both."}};
-
 void DescribeTopicAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
   v.Scalar({.name = "maxPartitions",
             .doc = "The number of partitions at which autoscaling stops.",
@@ -71,15 +67,14 @@ void DescribeTopicAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
       {.name = "targetBytesPerSecondPerPartition",
        .doc = "The produce rate that one partition should handle, as a Kubernetes quantity such as `10Mi`. "
               "The operator adds partitions when the rate exceeds the target for a minute, or twice the "
-              "target for a few seconds. If omitted, the produce rate does not add partitions.",
+              "target for 30 seconds. If omitted, the produce rate does not add partitions.",
        .max_length = 32,
        .form = &kSizeFormat},
       a.target_bytes_per_second);
   v.Scalar(
       {.name = "targetLagSeconds",
-       .doc = "The lag in seconds that a consumer group may have. The operator adds partitions only if that "
-              "can help: the group has a consumer for each partition, all partitions make progress, and most "
-              "of them lag. If omitted, lag does not add partitions.",
+       .doc = "The lag in seconds that a consumer group may have. The operator adds partitions only if the "
+              "group falls further behind although it has a consumer for each partition.",
        .minimum = 1,
        .maximum = 86400},
       a.target_lag_seconds);
@@ -91,6 +86,8 @@ void DescribeTopicAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
               "another partition than its older records. A compacted topic never grows automatically. If "
               "omitted, it is `Strict`. It has no effect with `spec.preserveKeyOrder`."},
       kKeyOrders, a.key_order);
+  v.Scalar({.name = "dryRun", .doc = "If true, the autoscaler reports its decisions but adds no partitions."},
+           a.dry_run);
 }
 
 void DescribePreserveKeyOrder(FieldVisitor& v, PreserveKeyOrder& order) {
@@ -218,8 +215,7 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
   v.OptionalObject({.name = "autoscaling",
                     .doc = "Lets the operator add partitions when the load needs them. The operator never "
                            "removes partitions. If omitted, the topic keeps the partitions that it has.",
-                    .if_omitted = IfOmitted::kDefault,
-                    .rules = kAutoscalingRules},
+                    .if_omitted = IfOmitted::kDefault},
                    s.autoscaling, DescribeTopicAutoscaling);
   v.OptionalObject({.name = "preserveKeyOrder",
                     .doc = "Makes consumer groups read the records of each key in order although the topic "

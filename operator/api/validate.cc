@@ -137,9 +137,6 @@ void ValidateAutoscaling(const TopicSpec& spec, std::vector<FieldError>& errors)
     AddError(errors, "spec.autoscaling.maxPartitions", "must be at least spec.partitions, which is {}",
              spec.MinPartitions());
   }
-  if (!autoscaling.target_bytes_per_second && !autoscaling.target_lag_seconds) {
-    AddError(errors, "spec.autoscaling", "must have targetBytesPerSecondPerPartition or targetLagSeconds");
-  }
 }
 
 void ValidateControllers(const Controllers& controllers, std::vector<FieldError>& errors) {

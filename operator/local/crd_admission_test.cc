@@ -137,8 +137,8 @@ TEST_F(CrdAdmissionTest, AutoscalingIsAbsentUnlessConfigured) {
   Json few = topic;
   few["spec"]["partitions"] = 7;
   EXPECT_THAT(Refusal(topics_, few), HasSubstr("autoscaling.maxPartitions is less than partitions"));
-  Json aimless = Object(k8s::kTopics, "t", R"({"cluster": "c", "autoscaling": {"maxPartitions": 6}})");
-  EXPECT_THAT(Refusal(topics_, aimless), HasSubstr("Autoscaling needs a target"));
+  Json plain = Object(k8s::kTopics, "t", R"({"cluster": "c", "autoscaling": {"maxPartitions": 6}})");
+  EXPECT_EQ(Refusal(topics_, plain), "");
 }
 
 }  // namespace

@@ -58,9 +58,10 @@ def test_autoscaling_strict_key_order_prevents_growth(shared_world):
     Its status reports how many partitions the load needs.
     """
     world = shared_world
-    load = _load(world, "ordered", BURST, "-k", "customer")
+    world.produce("ordered", ["customer:order"], "-K:")
+    load = _load(world, "ordered", BURST)
     try:
-        contains(world.event("ordered", "PartitionsNotGrown"), "keyOrder is Strict", "the event")
+        contains(world.event("ordered", "PartitionsNotGrown", LONG), "keyOrder is Strict", "the event")
         held = world.until(
             "Topic",
             "ordered",
@@ -87,7 +88,7 @@ def test_autoscaling_burst_adds_partitions(shared_world):
         equal(4, world.partitions("bursting"), "the number of partitions before the burst")
         load.rate = BURST
         began = time.monotonic()
-        note = world.event("bursting", "PartitionsGrown")
+        note = world.event("bursting", "PartitionsGrown", LONG)
         decided = time.monotonic()
         contains(note, "from 4 to ", "the event")
         contains(note, "Producers have written", "the event")
@@ -103,7 +104,7 @@ def test_autoscaling_burst_adds_partitions(shared_world):
         world.until(
             "Topic",
             "bursting",
-            lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "BytesPerSecond",
+            lambda t: t["status"]["autoscaling"].get("lastChange", {}).get("reason") == "BytesPerSecond",
             "the status reports the reason",
         )
     finally:
@@ -144,21 +145,18 @@ class TestLag:
             note = world.event("lagging", "PartitionsGrown", LONG)
             contains(note, "from 2 to 4", "the event")
             contains(note, "group slow is ", "the event")
-            contains(note, "Its 2 consumers read", "the event")
+            contains(note, "with 2 consumers", "the event")
 
             def held(thing):
                 return (thing["status"].get("autoscaling") or {}).get(
                     "reason"
                 ) == "FewerConsumersThanPartitions"
 
-            message = world.until("Topic", "lagging", held, "more partitions would not help", LONG)["status"][
-                "autoscaling"
-            ]["message"]
-            contains(
-                message,
-                "It has 2 consumers for 4 partitions, so more partitions would not help",
-                "the status",
-            )
+            status = world.until("Topic", "lagging", held, "more partitions would not help", LONG)["status"]
+            contains(status["autoscaling"]["message"], "The topic has 4 partitions", "the status")
+            change = status["autoscaling"]["lastChange"]
+            equal(("slow", "Pending"), (change["group"], change["outcome"]), "the last change")
+            contains(change["message"], "With 4 partitions and as many consumers", "the last change")
             equal(4, world.partitions("lagging"), "the number of partitions")
         finally:
             load.end()

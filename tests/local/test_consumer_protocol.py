@@ -166,7 +166,7 @@ def test_autoscaling_counts_a_consumer_group(shared_world):
         note = world.event("lagging", "PartitionsGrown", LONG)
     load.end()
     contains(note, "from 2 to 4", "the event")
-    contains(note, "Its 2 consumers read", "the event")
+    contains(note, "with 2 consumers", "the event")
 
 
 class TestExternalCluster:

@@ -119,7 +119,7 @@ def test_growth_by_autoscaling_skips_no_record(world):
             status = world.until(
                 "Topic",
                 "scaled",
-                lambda t: t["status"].get("autoscaling", {}).get("lastScaleTime"),
+                lambda t: t["status"].get("autoscaling", {}).get("lastChange"),
                 "the status reports the growth",
             )["status"]["autoscaling"]
         finally:
@@ -129,7 +129,7 @@ def test_growth_by_autoscaling_skips_no_record(world):
             f"status.autoscaling is {status}",
         )
         check(
-            created <= status["lastScaleTime"] and created <= status["since"],
+            created <= status["lastChange"]["time"] and created <= status["since"],
             f"status.autoscaling has times before {created}: {status}",
         )
         await_topic_on_all_brokers(world, "scaled", 6)

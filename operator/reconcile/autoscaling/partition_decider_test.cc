@@ -13,6 +13,8 @@
 
 #include <random>
 #include "lib/env/posix/testing/test_seed.h"
+#include "lib/kafka/lag/group_judge.h"
+#include "lib/kafka/lag/testing/model_group.h"
 #include "operator/reconcile/autoscaling/testing/test_loads.h"
 #include "tests/support/test_scale.h"
 
@@ -65,15 +67,23 @@ class TopicRun {
     observed.time_ms = now_ms_;
     observed.partitions = partitions_;
     observed.bytes_in_per_second = rate;
+    if (rate) {
+      const int32_t used = std::min(partitions_, used_partitions_);
+      observed.partition_bytes_per_second.resize(static_cast<size_t>(partitions_));
+      std::fill_n(observed.partition_bytes_per_second.begin(), used, *rate * (1 - hot_share_) / used);
+      observed.partition_bytes_per_second.back() += *rate * hot_share_;
+    }
+    observed.groups = groups_;
     observed.compacted = compacted_;
     observed.keyless = keyless_;
     if (obstacle_ && WouldGrow(limits_, observed, state_)) observed.obstacle = obstacle_;
     observed.max_partitions_that_fit = max_partitions_that_fit_;
-    const PartitionDecision decision = DecidePartitions(limits_, observed, state_);
-    if (decision.grow) {
-      ASSERT_GT(decision.wanted, partitions_);
-      ASSERT_LE(decision.wanted, limits_.max_partitions);
-      partitions_ = decision.wanted;
+    const PartitionDecision& decision = last_decision_ = DecidePartitions(limits_, observed, state_);
+    if (decision.growth) {
+      ASSERT_GT(decision.growth->to, partitions_);
+      ASSERT_LE(decision.growth->to, std::min(limits_.max_partitions, 2 * partitions_));
+      partitions_ = decision.growth->to;
+      state_.last_change = decision.growth;
       growths_.push_back({now_ms_, partitions_, decision.note});
     } else {
       if (reported_reasons_.empty() || reported_reasons_.back() != decision.reason)
@@ -81,6 +91,12 @@ class TopicRun {
     }
   }
 
+  void RestartOperator() { state_ = {.last_change = state_.last_change}; }
+
+  double hot_share_ = 0;                 // The share of the load that one key puts on the last partition.
+  int32_t used_partitions_ = INT32_MAX;  // The producers write only to this many partitions.
+  std::vector<GroupLag> groups_;
+  PartitionDecision last_decision_;
   std::optional<bool> compacted_ = false;
   bool keyless_ = false;
   std::optional<kafka::GrowthObstacle> obstacle_;
@@ -98,22 +114,87 @@ class TopicRun {
   std::vector<std::string> reported_reasons_;  // The sequence of reasons for not growing.
 };
 
-TEST(PartitionDecider, ABurstOfFourTimesTheLoadGetsFourTimesThePartitionsInSeconds) {
-  TopicRun topic(4);
-  topic.Run(kHourMs, Step(3.6, 16, kMinuteMs));
-  ASSERT_EQ(topic.growths_.size(), 1U);
-  EXPECT_EQ(topic.partitions_, 16);
-  EXPECT_LE(topic.growths_[0].time_ms - kMinuteMs, 4 * kSecondMs);
-  EXPECT_THAT(topic.growths_[0].note,
-              HasSubstr("16.0 MiB/s for 3 s, which is 4.0 MiB/s for each of 4 partitions"));
+TEST(PartitionDecider, AStepDoublesTheTopicAndChecksEachGrowth) {
+  for (const int64_t period_ms : {kSecondMs, 5 * kSecondMs}) {
+    TopicRun topic(4);
+    topic.period_ms_ = period_ms;
+    topic.Run(kHourMs, Step(3.6, 16, kMinuteMs));
+    ASSERT_EQ(topic.growths_.size(), 2U);
+    EXPECT_EQ(topic.partitions_, 16);
+    EXPECT_LE(topic.growths_[1].time_ms - kMinuteMs, 65 * kSecondMs);
+    EXPECT_THAT(topic.state_.last_change->message,
+                testing::EndsWith(
+                    "gets 2.0 MiB/s. The target is 1.0 MiB/s. With 16 partitions, the busiest one should "
+                    "get 1.0 MiB/s. The growth helped: the busiest partition gets 1.0 MiB/s of 16.0 MiB/s."));
+    EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kWithinTargets);
+  }
 }
 
-TEST(PartitionDecider, NeedsThreeObservationsWhenSamplingIsSlow) {
+TEST(PartitionDecider, NamesAHotPartitionEvenIfTheMeanIsWithinTheTarget) {
+  for (const double load : {3, 30}) {
+    TopicRun topic(4);
+    topic.hot_share_ = 0.8;
+    topic.Run(kHourMs, Steady(load));
+    EXPECT_EQ(topic.partitions_, 4);
+    EXPECT_EQ(topic.last_decision_.reason, partition_reason::kHotPartition);
+    EXPECT_THAT(topic.last_decision_.note, HasSubstr("partition 3 gets"));
+  }
+}
+
+TEST(PartitionDecider, DoesNotGrowAgainUntilTheProducersUseTheNewPartitions) {
+  TopicRun topic(8);
+  topic.used_partitions_ = 8;
+  topic.Run(10 * kMinuteMs, Steady(30));
+  topic.RestartOperator();
+  topic.Run(kHourMs, Steady(30));
+  EXPECT_EQ(topic.partitions_, 16);
+  EXPECT_EQ(topic.last_decision_.reason, partition_reason::kNoGain);
+  topic.used_partitions_ = INT32_MAX;
+  topic.Run(2 * kHourMs, Steady(30));
+  EXPECT_EQ(topic.partitions_, 30);
+}
+
+TEST(PartitionDecider, ADryRunDescribesTheGrowthOnce) {
   TopicRun topic(4);
-  topic.period_ms_ = 5 * kSecondMs;
-  topic.Run(kHourMs, Step(3.6, 16, kMinuteMs));
-  ASSERT_EQ(topic.growths_.size(), 1U);
-  EXPECT_LE(topic.growths_[0].time_ms - kMinuteMs, 15 * kSecondMs);
+  topic.limits_.dry_run = true;
+  topic.Run(2 * kMinuteMs, Steady(16), 0.05);
+  const PartitionDecision first = topic.last_decision_;
+  topic.Run(kHourMs, Steady(16), 0.05);
+  EXPECT_EQ(topic.partitions_, 4);
+  EXPECT_NEAR(first.wanted, 16, 1);
+  EXPECT_THAT(first.note, testing::AllOf(HasSubstr("With 8 partitions"), HasSubstr("dryRun is true")));
+  EXPECT_EQ(topic.last_decision_.note, first.note);
+}
+
+TEST(PartitionDecider, ChoosesANumberThatTheConsumersCanShare) {
+  const auto grow = [](int32_t partitions, int32_t max_partitions, int32_t members) {
+    TopicRun topic(partitions, max_partitions);
+    topic.groups_ = {{"readers", members, partitions, 0}};
+    topic.Run(kHourMs, Steady(1.2 * partitions));
+    return topic.partitions_;
+  };
+  EXPECT_EQ(grow(4, 64, 4), 8);
+  EXPECT_EQ(grow(10, 64, 5), 15);
+  EXPECT_EQ(grow(10, 64, 4), 16);
+  EXPECT_EQ(grow(4, 7, 4), 4) << "every allowed number gives some consumer more to read";
+}
+
+TEST(PartitionDecider, PostponesAGrowthUntilTheConsumersHaveCaughtUp) {
+  TopicRun topic(4);
+  topic.groups_ = {{"readers", 4, 4, 40, {.has_backlog = true}}};
+  topic.Run(5 * kMinuteMs, Step(8, 1, 2 * kMinuteMs));
+  EXPECT_EQ(topic.last_decision_.reason, partition_reason::kNoGain);
+  topic.groups_[0].verdict.has_backlog = false;
+  topic.Run(6 * kMinuteMs, Steady(1));
+  EXPECT_EQ(topic.partitions_, 8);
+}
+
+TEST(PartitionDecider, AdviceEndsWithinAMinuteAfterTheLoad) {
+  TopicRun topic(4, 4);
+  topic.Run(10 * kMinuteMs, Steady(100));
+  EXPECT_EQ(topic.last_decision_.wanted, 100);
+  topic.Run(11 * kMinuteMs, Steady(1));
+  EXPECT_EQ(topic.last_decision_.reason, partition_reason::kWithinTargets);
 }
 
 TEST(PartitionDecider, SlightOverloadNeedsAMinute) {
@@ -137,18 +218,14 @@ TEST(PartitionDecider, ATopicThatPreservesKeyOrderGrowsByWholeFactors) {
 }
 
 TEST(PartitionDecider, AnApprovalOverrulesAnObstacleUpToItsNumber) {
-  PartitionLimits limits{.max_partitions = 12, .bytes_per_second = 1, .approved_partitions = 11};
-  PartitionObservation observed{
-      .partitions = 6, .bytes_in_per_second = 100, .keyless = true, .compacted = false};
-  observed.obstacle = {true, "an application reads it"};
-  PartitionScalingState state;
-  for (; observed.time_ms < kMinuteMs; observed.time_ms += kSecondMs)
-    ASSERT_FALSE(DecidePartitions(limits, observed, state).grow);
-  EXPECT_TRUE(
-      DecidePartitions(limits, observed, state).note.ends_with("approve-partitions to \"12\" or more."));
-  limits.approved_partitions = 12;
-  observed.time_ms += kSecondMs;
-  EXPECT_TRUE(DecidePartitions(limits, observed, state).grow);
+  TopicRun topic(6, 12);
+  topic.obstacle_ = {true, "an application reads it"};
+  topic.limits_.approved_partitions = 11;
+  topic.Run(2 * kMinuteMs, Steady(100));
+  EXPECT_THAT(topic.last_decision_.note, testing::EndsWith("approve-partitions to \"12\" or more."));
+  topic.limits_.approved_partitions = 12;
+  topic.Run(3 * kMinuteMs, Steady(100));
+  EXPECT_EQ(topic.partitions_, 12);
 }
 
 TEST(PartitionDecider, IgnoresSpikes) {
@@ -187,7 +264,7 @@ TEST(PartitionDecider, StrictOrderOfKeysForbidsGrowthUntilTheTopicIsKeyless) {
   topic.Run(kHourMs, Steady(100));
   EXPECT_EQ(topic.partitions_, 4);
   EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kKeyOrder);
-  EXPECT_EQ(topic.state_.blocked_decision.wanted, 100);
+  EXPECT_EQ(topic.last_decision_.wanted, 100);
   topic.keyless_ = true;
   topic.Run(2 * kHourMs, Steady(100));
   EXPECT_EQ(topic.partitions_, 64);
@@ -196,10 +273,10 @@ TEST(PartitionDecider, StrictOrderOfKeysForbidsGrowthUntilTheTopicIsKeyless) {
 TEST(PartitionDecider, ATopicThatMayBeCompactedNeverGrows) {
   TopicRun topic(4);
   topic.compacted_.reset();
-  topic.Run(10'000, Steady(100));
-  EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kUnknownPolicy);
+  topic.Run(40'000, Steady(100));
+  EXPECT_THAT(topic.last_decision_.note, HasSubstr("cleanup.policy could not be read"));
   topic.compacted_ = true;
-  topic.Run(20'000, Steady(100));
+  topic.Run(50'000, Steady(100));
   EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kCompacted);
   EXPECT_EQ(topic.partitions_, 4);
 }
@@ -207,17 +284,17 @@ TEST(PartitionDecider, ATopicThatMayBeCompactedNeverGrows) {
 TEST(PartitionDecider, GrowsOnlyIfNoApplicationCanDependOnThePartitions) {
   TopicRun topic(4);
   topic.obstacle_ = {false, "the readers are unknown"};
-  topic.Run(10'000, Steady(100));
+  topic.Run(40'000, Steady(100));
   EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kUnknownReaders);
   topic.obstacle_ = {true, "an application reads the topic"};
-  topic.Run(20'000, Steady(100));
+  topic.Run(50'000, Steady(100));
   EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kCountInUse);
   topic.obstacle_ = {true, "another application may read the topic"};
-  topic.Run(22'000, Steady(100));
-  EXPECT_NE(topic.state_.blocked_decision.note.find("another application"), std::string::npos);
+  topic.Run(52'000, Steady(100));
+  EXPECT_NE(topic.last_decision_.note.find("another application"), std::string::npos);
   EXPECT_EQ(topic.partitions_, 4);
   topic.obstacle_.reset();
-  topic.Run(24'000, Steady(100));
+  topic.Run(54'000, Steady(100));
   EXPECT_GT(topic.partitions_, 4);
 }
 
@@ -237,22 +314,14 @@ TEST(PartitionDecider, DoesNotGrowWithIncompleteSamples) {
   EXPECT_TRUE(topic.growths_.empty()) << "half of the time is unknown";
 }
 
-TEST(PartitionDecider, DoesNotGrowAgainAfterOperatorRestart) {
-  TopicRun topic(4);
-  topic.Run(2 * kMinuteMs, Step(3.6, 16, kMinuteMs));
-  topic.state_ = PartitionScalingState();
-  topic.Run(kHourMs, Step(3.6, 16, kMinuteMs));
-  EXPECT_EQ(topic.growths_.size(), 1U);
-  EXPECT_EQ(topic.partitions_, 16);
-}
-
-TEST(PartitionDecider, OperatorRestartDuringBurstDelaysGrowthOnlyBriefly) {
-  TopicRun topic(4);
-  topic.Run(kMinuteMs + 2 * kSecondMs, Step(3.6, 16, kMinuteMs));
-  topic.state_ = PartitionScalingState();
-  topic.Run(kHourMs, Step(3.6, 16, kMinuteMs));
-  ASSERT_EQ(topic.growths_.size(), 1U);
-  EXPECT_LE(topic.growths_[0].time_ms - kMinuteMs, 7 * kSecondMs);
+TEST(PartitionDecider, ARestartOfTheOperatorOnlyDelaysAGrowth) {
+  for (int64_t restart_ms = kMinuteMs; restart_ms < 3 * kMinuteMs; restart_ms += 7 * kSecondMs) {
+    TopicRun topic(4);
+    topic.Run(restart_ms, Step(3.6, 16, kMinuteMs));
+    topic.RestartOperator();
+    topic.Run(4 * kMinuteMs, Step(3.6, 16, kMinuteMs));
+    EXPECT_EQ(topic.partitions_, 16) << restart_ms;
+  }
 }
 
 // Simulates days of noisy load. The topic must grow in few steps and end at a size that fits the load.
@@ -269,13 +338,14 @@ TEST(PartitionDecider, MakesFewDecisionsOverDaysOfNoisyLoad) {
                              run, kind, peak, noise, gaps));
     TopicRun topic(2, 200);
     topic.seed_ = random();
+    topic.period_ms_ = Scaled(5, 1) * kSecondMs;
     auto gap_random = std::make_shared<std::mt19937_64>(random());
     topic.gap_ = [=](int64_t) { return std::uniform_real_distribution<double>(0, 1)(*gap_random) < gaps; };
     const LoadShape shape = kind == 0   ? WorkingDay(peak)
                             : kind == 1 ? Sine(peak / 2, peak / 2, kDayMs)
                                         : Bursts(peak / 10, peak, kHourMs, 10 * kMinuteMs);
     topic.Run(kDayMs / 2, shape, noise);
-    topic.state_ = PartitionScalingState();  // The operator restarts.
+    topic.RestartOperator();
     topic.Run(2 * kDayMs, shape, noise);
     const double max_decisions = 2 + std::log(std::max(peak, 2.0)) / std::log(1.5);
     EXPECT_LE(static_cast<double>(topic.growths_.size()), max_decisions);
@@ -298,125 +368,111 @@ TEST(PartitionDecider, StopsGrowingUnderRepeatedRecordedLoad) {
     EXPECT_GE(topic.partitions_, mean);
     EXPECT_LE(topic.partitions_, 1.5 * topic.sustained_ + 1)
         << "there are more partitions than any load needed";
-    topic.Run(kDayMs, load);
+    topic.Run(Scaled(3 * kHourMs, kDayMs), load);
     EXPECT_EQ(topic.growths_.size(), growths);
   }
 }
 
 // Tests of growth that is caused by consumer lag.
 
-class LagTest : public testing::Test {
+class PartitionLagTest : public testing::Test {
  protected:
-  LagTest() {
-    limits_.max_partitions = 32;
-    limits_.lag_seconds = 30;
-    limits_.key_order = api::KeyOrder::kRelaxed;
-  }
-  // Simulates two minutes in which each partition receives `produce_rate` records per second, of which the
-  // group consumes `consume_rate`.
-  PartitionDecision Run(int32_t partitions, std::optional<int> members, int64_t produce_rate,
-                        int64_t consume_rate) {
-    PartitionDecision last;
-    for (int step = 0; step <= 24; ++step) {
-      now_ms_ += 5000;
-      PartitionObservation observed;
-      observed.time_ms = now_ms_;
-      observed.partitions = partitions;
-      observed.compacted = false;
-      GroupLag group;
-      group.group = "readers";
-      group.members = members;
-      for (int32_t i = 0; i < partitions; ++i) {
-        const bool stuck = i == stuck_;
-        const int64_t committed = 1000 + step * 5 * (stuck ? 0 : consume_rate);
-        const int64_t end = 1000 + behind_ + step * 5 * produce_rate;
-        if (only_lagging_partition_ >= 0 && i != only_lagging_partition_) {
-          group.partitions.push_back({i, end, 0, 0});
-          continue;
-        }
-        const double seconds = static_cast<double>(end - committed) / static_cast<double>(produce_rate);
-        group.partitions.push_back({i, committed, end - committed, seconds});
-      }
-      observed.groups.emplace();
-      observed.groups->push_back(std::move(group));
-      last = DecidePartitions(limits_, observed, state_);
-      if (last.grow) return last;
+  // Lets producers write `per_second` records for `seconds`. A consumer reads 100 records per second.
+  void Run(int seconds, double per_second, double hot_share = 0) {
+    for (int i = 0; i < seconds; i += 5) {
+      for (int step = 0; step < 5; ++step) model_.Step(1, per_second, hot_share);
+      kafka::lag::LagSnapshot lag = model_.Measure();
+      judges_.Judge(lag);
+      PartitionObservation observed{
+          .time_ms = lag.time_ms, .partitions = model_.partitions(), .compacted = false};
+      observed.groups = {
+          {"readers", model_.consumers(), model_.partitions(), lag.lags[0].Seconds(), lag.groups[0].verdict}};
+      decision_ = DecidePartitions(limits_, observed, state_);
+      if (!decision_.growth) continue;
+      model_.Resize(decision_.growth->to, model_.consumers());
+      state_.last_change = decision_.growth;
     }
-    return last;
   }
 
-  PartitionLimits limits_;
+  PartitionLimits limits_{.max_partitions = 32, .key_order = api::KeyOrder::kRelaxed};
+  kafka::lag::ModelGroup model_{4, 4};
+  kafka::lag::GroupJudges judges_;
   PartitionScalingState state_;
-  int64_t now_ms_ = 0;
-  int64_t behind_ = 100'000;
-  int stuck_ = -1, only_lagging_partition_ = -1;
+  PartitionDecision decision_;
 };
 
-TEST_F(LagTest, GrowsWhenFullyAssignedGroupFallsBehind) {
-  const PartitionDecision decision = Run(4, 4, 1000, 600);
-  EXPECT_TRUE(decision.grow) << decision.reason;
-  EXPECT_EQ(decision.wanted, 7);  // 4 x 1000 / 600
-  EXPECT_THAT(decision.note,
-              HasSubstr("Its 4 consumers read 2400 records/s from 4 partitions, and producers write 4000"));
+TEST_F(PartitionLagTest, GrowsForIdleConsumersAndRecordsTheOutcome) {
+  model_.Resize(4, 6);
+  Run(900, 500);
+  EXPECT_EQ(model_.partitions(), 6);
+  EXPECT_EQ(decision_.reason, partition_reason::kWithinTargets);
+  EXPECT_THAT(state_.last_change->message,
+              testing::ContainsRegex(
+                  "It reads 400 records/s with 6 consumers.* should be able to read 600 records/s. "
+                  "The growth helped: the group reads 5.. records/s with 6 consumers"));
 }
 
-TEST_F(LagTest, GrowsForIdleConsumers) {
-  const PartitionDecision decision = Run(4, 8, 1000, 990);
-  EXPECT_TRUE(decision.grow) << decision.reason;
-  EXPECT_EQ(decision.wanted, 8);
+TEST_F(PartitionLagTest, WithoutIdleConsumersGrowsLateAndOnce) {
+  Run(300, 800);
+  EXPECT_EQ(model_.partitions(), 4);
+  EXPECT_EQ(decision_.reason, partition_reason::kNoGain);
+  EXPECT_EQ(decision_.wanted, 10);
+  Run(3000, 800);
+  EXPECT_EQ(model_.partitions(), 8);
+  EXPECT_EQ(decision_.reason, partition_reason::kFewConsumers);
+  EXPECT_EQ(state_.last_change->outcome, api::ScalingOutcome::kPending);
 }
 
-TEST_F(LagTest, DoesNotGrowWithFewerConsumersThanPartitions) {
-  const PartitionDecision decision = Run(4, 3, 1000, 600);
-  EXPECT_FALSE(decision.grow);
-  EXPECT_EQ(decision.reason, partition_reason::kFewConsumers);
-  EXPECT_THAT(decision.note, HasSubstr("3 consumers for 4 partitions"));
+TEST_F(PartitionLagTest, DoesNotRepeatAGrowthThatDidNotHelpEvenAfterARestart) {
+  model_.Resize(4, 32);
+  model_.behaviour.shared_limit = 300;
+  Run(600, 900);
+  judges_ = {};
+  state_ = {.last_change = state_.last_change};
+  Run(600, 900);
+  EXPECT_EQ(model_.partitions(), 8);
+  EXPECT_EQ(decision_.reason, partition_reason::kNoGain);
+  EXPECT_THAT(decision_.note, HasSubstr("The growth did not help"));
+  model_.behaviour.shared_limit = 10'000;
+  Run(300, 900);
+  EXPECT_GT(model_.partitions(), 8) << "the database has been repaired";
 }
 
-TEST_F(LagTest, DoesNotGrowWithoutConsumers) {
-  EXPECT_EQ(Run(4, 0, 1000, 0).reason, partition_reason::kFewConsumers);
+TEST_F(PartitionLagTest, AsksForConsumersAndWithdrawsTheAdvice) {
+  model_.Resize(4, 1);
+  Run(300, 200);
+  EXPECT_EQ(decision_.reason, partition_reason::kFewConsumers);
+  EXPECT_THAT(decision_.note, HasSubstr("Run 4 consumers."));
+  model_.Resize(4, 4);
+  Run(45, 200);
+  EXPECT_EQ(decision_.reason, partition_reason::kWithinTargets);
+  Run(600, 200);
+  EXPECT_EQ(model_.partitions(), 4);
 }
 
-TEST_F(LagTest, DoesNotGrowIfConsumerCountIsUnknown) {
-  EXPECT_EQ(Run(4, std::nullopt, 1000, 600).reason, partition_reason::kUnknownConsumers);
+TEST_F(PartitionLagTest, DoesNotGrowForAStuckConsumer) {
+  model_.Resize(4, 8);
+  model_.behaviour.blocked = {2};
+  Run(600, 800);
+  EXPECT_EQ(model_.partitions(), 4);
+  EXPECT_EQ(decision_.reason, partition_reason::kStuck);
+  EXPECT_THAT(decision_.note, HasSubstr("stuck on orders-2"));
 }
 
-TEST_F(LagTest, DoesNotGrowForStuckConsumer) {
-  stuck_ = 2;
-  const PartitionDecision decision = Run(4, 4, 1000, 600);
-  EXPECT_FALSE(decision.grow);
-  EXPECT_EQ(decision.reason, partition_reason::kStuck);
-  EXPECT_THAT(decision.note, HasSubstr("partition 2"));
+TEST_F(PartitionLagTest, DoesNotGrowForAHotKey) {
+  model_.Resize(4, 8);
+  Run(600, 300, 0.7);
+  EXPECT_EQ(model_.partitions(), 4);
+  EXPECT_EQ(decision_.reason, partition_reason::kHotPartition);
+  EXPECT_THAT(decision_.note, HasSubstr("orders-0"));
 }
 
-TEST_F(LagTest, DoesNotGrowForOneSlowPartition) {
-  only_lagging_partition_ = 1;
-  EXPECT_EQ(Run(4, 4, 1000, 600).reason, partition_reason::kUneven);
-}
-
-TEST_F(LagTest, DoesNotGrowWhileGroupCatchesUp) {
-  const PartitionDecision decision = Run(4, 4, 1000, 2500);
-  EXPECT_FALSE(decision.grow);
-  EXPECT_EQ(decision.reason, partition_reason::kWithinTargets);
-}
-
-TEST_F(LagTest, DoesNotGrowWhenLagIsWithinTarget) {
-  behind_ = 20'000;
-  const PartitionDecision decision = Run(4, 4, 1000, 1000);
-  EXPECT_FALSE(decision.grow);
-  EXPECT_EQ(decision.reason, partition_reason::kWithinTargets);
-}
-
-TEST_F(LagTest, DiscardsTheLagDecisionAfterTheTopicHasGrown) {
-  limits_.key_order = api::KeyOrder::kStrict;
-  ASSERT_EQ(Run(4, 4, 1000, 600).reason, partition_reason::kKeyOrder);
-  limits_.key_order = api::KeyOrder::kRelaxed;
-  PartitionObservation observed;
-  observed.time_ms = now_ms_ + 1000;
-  observed.partitions = 16;
-  const PartitionDecision decision = DecidePartitions(limits_, observed, state_);
-  EXPECT_FALSE(decision.grow);
-  EXPECT_EQ(decision.wanted, 16);
+TEST_F(PartitionLagTest, ReportsTheNeedAtTheLimit) {
+  model_.Resize(4, 8);
+  limits_.max_partitions = 4;
+  Run(300, 990);
+  EXPECT_EQ(decision_.reason, partition_reason::kMaxPartitions);
+  EXPECT_EQ(decision_.wanted, 12);
 }
 
 }  // namespace

@@ -10,21 +10,13 @@ constexpr std::string_view kBytesInput = "bytes_per_second", kLagInput = "lag_se
 // The throughput of a topic is measured every second, which is too noisy for a graph.
 constexpr int64_t kReportedRateWindowMs = 15'000;
 
-std::optional<double> LargestLagSeconds(const PartitionObservation& observed, const ScalerReport& previous) {
-  if (!observed.groups) {
-    const auto kept = std::ranges::find(previous.inputs, kLagInput, &ScalerReport::Input::metric);
-    return kept == previous.inputs.end() ? std::nullopt : kept->value;
-  }
+std::optional<double> LargestLagSeconds(const PartitionObservation& observed) {
+  if (!observed.groups) return std::nullopt;
   double largest = 0;
-  bool has_backlog = false;
-  for (const GroupLag& group : *observed.groups) {
-    for (const GroupLag::Partition& partition : group.partitions) {
-      largest = std::max(largest, partition.seconds);
-      has_backlog = has_backlog || partition.records > 0;
-    }
-  }
-  if (has_backlog && largest == 0) return std::nullopt;
-  return largest;
+  for (const GroupLag& group : *observed.groups) largest = std::max(largest, group.seconds.value_or(0));
+  const bool is_unknown =
+      std::ranges::any_of(*observed.groups, [](const auto& group) { return !group.seconds; });
+  return largest == 0 && is_unknown ? std::nullopt : std::optional(largest);
 }
 
 }  // namespace
@@ -41,8 +33,7 @@ ScalerReport BrokerReport(const BrokerLimits& limits, const BrokerObservation& o
 }
 
 ScalerReport PartitionReport(const PartitionLimits& limits, const PartitionObservation& observed,
-                             const PartitionScalingState& state, const PartitionDecision& decision,
-                             const ScalerReport& previous) {
+                             const PartitionScalingState& state, const PartitionDecision& decision) {
   ScalerReport report{{}, 0, limits.max_partitions, decision.wanted, decision.reason};
   if (limits.bytes_per_second > 0) {
     std::optional<double> rate = state.bytes.Mean(observed.time_ms - kReportedRateWindowMs, observed.time_ms);
@@ -50,8 +41,7 @@ ScalerReport PartitionReport(const PartitionLimits& limits, const PartitionObser
     if (rate) *rate /= std::max(observed.partitions, 1);
     report.inputs.push_back({kBytesInput, limits.bytes_per_second, rate});
   }
-  if (limits.lag_seconds > 0)
-    report.inputs.push_back({kLagInput, limits.lag_seconds, LargestLagSeconds(observed, previous)});
+  report.inputs.push_back({kLagInput, limits.lag_seconds, LargestLagSeconds(observed)});
   return report;
 }
 

@@ -34,10 +34,8 @@ ScalerReport BrokerReport(const BrokerLimits& limits, const BrokerObservation& o
                           const BrokerDecision& decision);
 
 // Returns the report for a topic. `state` must already contain `observed`. The throughput is the recent mean
-// for each partition, and the lag is that of the group that is furthest behind. If `observed` has no new
-// measurement of the lag, the value from `previous` is kept.
+// for each partition, and the lag is that of the group that is furthest behind.
 ScalerReport PartitionReport(const PartitionLimits& limits, const PartitionObservation& observed,
-                             const PartitionScalingState& state, const PartitionDecision& decision,
-                             const ScalerReport& previous);
+                             const PartitionScalingState& state, const PartitionDecision& decision);
 
 }  // namespace dohle::reconcile::autoscaling

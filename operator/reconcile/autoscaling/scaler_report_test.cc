@@ -15,15 +15,14 @@ TEST(ScalerReportTest, AveragesTheBrokersThatHaveAReading) {
   EXPECT_EQ(report.inputs[0].target, kBusyTarget);
 }
 
-TEST(ScalerReportTest, DividesTheThroughputAndKeepsTheLagBetweenMeasurements) {
+TEST(ScalerReportTest, DividesTheThroughputAndTakesTheLargestLag) {
   const PartitionLimits limits{.max_partitions = 8, .bytes_per_second = 100, .lag_seconds = 30};
   const PartitionScalingState state;
   PartitionObservation observed{.partitions = 4, .bytes_in_per_second = 200};
-  observed.groups = {GroupLag{"a", 1, {{.seconds = 7}}}, GroupLag{"b", 1, {{.seconds = 2}}}};
-  const ScalerReport first = PartitionReport(limits, observed, state, {}, {});
-  EXPECT_EQ(first.inputs.at(0).value, 50);
-  observed.groups.reset();
-  EXPECT_EQ(PartitionReport(limits, observed, state, {}, first).inputs.at(1).value, 7);
+  observed.groups = {GroupLag{"a", 1, 4, 7}, GroupLag{"b", 1, 4, 2}};
+  const ScalerReport report = PartitionReport(limits, observed, state, {});
+  EXPECT_EQ(report.inputs.at(0).value, 50);
+  EXPECT_EQ(report.inputs.at(1).value, 7);
 }
 
 }  // namespace

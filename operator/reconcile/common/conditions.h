@@ -28,6 +28,7 @@ inline constexpr char kMaintenancePendingCondition[] = "MaintenancePending";
 inline constexpr char kReconcilingCondition[] = "Reconciling";
 inline constexpr char kStalledCondition[] = "Stalled";
 inline constexpr char kGrowthBlockedCondition[] = "GrowthBlocked";
+inline constexpr char kGrowthIneffectiveCondition[] = "GrowthIneffective";
 inline constexpr char kMirrorCondition[] = "Mirror";
 
 // Reasons of a Cluster during normal operation.

@@ -9,8 +9,7 @@
 
 namespace dohle::reconcile::autoscaling {
 
-// Returns the groups that need a partition for each member, and whose lag in `topic` is known. It omits a group
-// from which a partition of the topic is withheld. The number of their members is not filled in.
+// Returns the groups that read `topic` and need a partition for each member.
 std::vector<GroupLag> GroupsThatNeedPartitions(const kafka::lag::LagSnapshot& snapshot,
                                                std::string_view topic);
 

@@ -16,13 +16,10 @@ constexpr absl::Duration kPartitionSampleInterval = absl::Seconds(1);
 constexpr absl::Duration kNewSampleCheckInterval = absl::Milliseconds(200);
 // A request for more partitions expires if it has not been applied within this time.
 constexpr int64_t kGrowthRequestTtlMs = 60'000;
+// The verdicts of an older measurement of lag are not used. A cluster with many topics is measured less often.
+constexpr absl::Duration kMaxLagAge = absl::Minutes(2);
 // The topic reconciler reads the groups again before it adds partitions, so an older result does no harm.
 constexpr absl::Duration kTopicReadersTtl = absl::Seconds(5);
-
-bool IsBehind(const GroupLag& group, double seconds) {
-  return std::any_of(group.partitions.begin(), group.partitions.end(),
-                     [seconds](const auto& partition) { return partition.seconds > seconds; });
-}
 
 int32_t MaxPartitionsThatFit(const kafka::client::TopicDescription& topic, int64_t brokers,
                              int64_t replicas) {
@@ -31,6 +28,19 @@ int32_t MaxPartitionsThatFit(const kafka::client::TopicDescription& topic, int64
   const int64_t more = std::max<int64_t>(brokers * kMaxReplicasPerBroker - replicas, 0) / each;
   return static_cast<int32_t>(
       std::min<int64_t>(static_cast<int64_t>(topic.partitions.size()) + more, INT32_MAX));
+}
+
+// Updates `state.last_change` if the requested partitions exist, or from the status after a restart.
+void RememberGrowth(const api::TopicStatus& status, const TopicScaling& scaling, int32_t partitions,
+                    PartitionScalingState& state) {
+  const std::optional<api::ScalingChange>& requested = scaling.decision.growth;
+  if (requested && requested->to <= partitions) {
+    state.last_change = requested;
+  } else if (!state.last_change && status.autoscaling) {
+    state.last_change = status.autoscaling->last_change;
+  }
+  // The growth has failed, or the topic has been created again.
+  if (state.last_change && state.last_change->to > partitions) state.last_change.reset();
 }
 
 }  // namespace
@@ -84,45 +94,48 @@ env::Task<void> PartitionScaler::Run(TopicController* topics, env::StopSignal* s
 env::Task<void> PartitionScaler::Evaluate(std::string key, EvaluationInput input, TopicController* topics,
                                           env::StopSignal* stop) {
   kafka::client::Admin* const admin = &input.client->admin;
-  Names names;
-  for (const TopicRef& resource : input.resources) {
-    PartitionLimits& limits = names.emplace(resource->KafkaName(), LimitsOf(resource->spec)).first->second;
-    limits.approved_partitions = resource->approved_partitions;
-  }
+  std::map<std::string, TopicRef, std::less<>> resources;
+  for (const TopicRef& resource : input.resources) resources.emplace(resource->KafkaName(), resource);
   Cluster& cluster = clusters_[key];
-  std::erase_if(cluster.topics, [&](const auto& entry) { return !names.contains(entry.first); });
+  std::erase_if(cluster.topics, [&](const auto& entry) { return !resources.contains(entry.first); });
   std::vector<std::string> requested;
-  for (const auto& [name, limits] : names) requested.push_back(name);
+  requested.reserve(resources.size());
+  for (const auto& [name, resource] : resources) requested.push_back(name);
   const auto described = co_await admin->DescribeTopics(requested);
   const auto policies = co_await input.client->cluster_admin.DescribeTopicConfig(requested, "cleanup.policy");
   const auto view = co_await input.client->client.View();
   if (view.ok()) cluster.brokers = std::ssize(view->brokers);
-  GroupsByTopic groups = NewLag(key, cluster, names);
-  co_await CountConsumers(admin, &groups, &names);
+  const bool has_new_lag = RefreshLag(key, cluster);
   const ClusterSample& sample = *cluster.window.latest();
   // The requests above can take long. The rates and the keys are then unknown.
   const bool fresh = dependencies_.executor.clock().Now() <= sample.expires;
   bool changed = false;
   for (size_t i = 0; i < requested.size(); ++i) {
-    if (!described[i].ok()) continue;
+    Topic& known = cluster.topics[requested[i]];
+    if (cluster.lag != nullptr && (has_new_lag || !known.groups))
+      known.groups = GroupsThatNeedPartitions(*cluster.lag, requested[i]);
+    if (!described[i].ok() || described[i]->partitions.empty()) continue;
     const kafka::client::TopicDescription& topic = *described[i];
+    const TopicResource& resource = *resources.at(requested[i]);
+    PartitionLimits limits = LimitsOf(resource.spec);
+    limits.approved_partitions = resource.approved_partitions;
     PartitionObservation observed;
     observed.time_ms = sample.time.nanoseconds() / 1'000'000;
     observed.partitions = static_cast<int32_t>(topic.partitions.size());
     if (fresh) observed.bytes_in_per_second = cluster.window.BytesInPerSecond(topic.name);
-    Topic& known = cluster.topics[topic.name];
+    if (observed.bytes_in_per_second && limits.bytes_per_second > 0)
+      observed.partition_bytes_per_second =
+          cluster.window.PartitionBytesInPerSecond(topic.name, observed.partitions);
     observed.keyless = fresh && sample.IsKeyless(topic.name, observed.partitions);
     if (policies[i].ok() && !policies[i]->empty())
       observed.compacted = policies[i]->find("compact") != std::string::npos;
     observed.max_partitions_that_fit = MaxPartitionsThatFit(topic, cluster.brokers, input.replicas);
-    if (const auto found = groups.find(topic.name); found != groups.end()) {
-      observed.groups = std::move(found->second);
-    }
-    co_await CheckObstacles(input.client.get(), &cluster, topic.name, names.at(topic.name), &observed);
-    changed = Decide(known, names.at(topic.name), observed) || changed;
+    if (dependencies_.executor.clock().Now() <= cluster.lag_expires) observed.groups = known.groups;
+    RememberGrowth(resource.status, known.scaling, observed.partitions, known.state);
+    co_await CheckObstacles(input.client.get(), &cluster, requested[i], limits, &observed);
+    changed = Decide(known, limits, observed) || changed;
     known.scaling.moves_keys = known.scaling.partitions > 0 && !observed.keyless;
-    known.report =
-        PartitionReport(names.at(topic.name), observed, known.state, known.scaling.decision, known.report);
+    known.report = PartitionReport(limits, observed, known.state, known.scaling.decision);
   }
   cluster.busy = false;
   if (changed && !stop->stopped()) topics->ScalingChanged(key);
@@ -132,44 +145,12 @@ absl::Duration PartitionScaler::SampleInterval(const std::string& key) const {
   return scaled_.contains(key) ? kPartitionSampleInterval : absl::InfiniteDuration();
 }
 
-// Returns the lag of each topic, or an empty map if it has not been measured since the previous call.
-PartitionScaler::GroupsByTopic PartitionScaler::NewLag(const std::string& key, Cluster& cluster,
-                                                       const Names& names) const {
-  GroupsByTopic groups;
-  const std::shared_ptr<const kafka::lag::LagSnapshot> lag = dependencies_.lag(key);
-  if (lag == nullptr || lag == cluster.lag) return groups;
-  cluster.lag = lag;
-  for (const auto& [name, limits] : names) {
-    if (limits.lag_seconds > 0) groups[name] = GroupsThatNeedPartitions(*lag, name);
-  }
-  return groups;
-}
-
-// Sets the number of members of the lagging groups.
-env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics,
-                                                const Names* names) {
-  std::vector<GroupLag*> behind;
-  std::vector<std::string> requested;
-  for (auto& [topic, groups] : *topics) {
-    for (GroupLag& group : groups) {
-      if (!IsBehind(group, names->find(topic)->second.lag_seconds)) continue;
-      behind.push_back(&group);
-      requested.push_back(group.group);
-    }
-  }
-  if (requested.empty()) co_return;
-  // Each request describes the groups of one protocol. DescribeGroups may report a group of another protocol as
-  // dead, so the other responses take precedence.
-  const auto classic = co_await admin->DescribeGroups(requested);
-  const auto modern = co_await admin->DescribeConsumerGroups(requested);
-  std::vector<kafka::client::GroupListing> as_streams;
-  for (const std::string& id : requested) as_streams.push_back({.id = id, .type = "streams"});
-  const auto streams = co_await admin->DescribeListedGroups(std::move(as_streams));
-  for (size_t i = 0; i < behind.size(); ++i) {
-    for (const auto* described : {&classic[i], &modern[i], &streams[i]}) {
-      if (described->ok()) behind[i]->members = (*described)->members;
-    }
-  }
+bool PartitionScaler::RefreshLag(const std::string& key, Cluster& cluster) const {
+  std::shared_ptr<const kafka::lag::LagSnapshot> lag = dependencies_.lag(key);
+  if (lag == nullptr || lag == cluster.lag) return false;
+  cluster.lag = std::move(lag);
+  cluster.lag_expires = dependencies_.executor.clock().Now() + kMaxLagAge;
+  return true;
 }
 
 env::Task<void> PartitionScaler::CheckObstacles(KafkaClient* kafka, Cluster* cluster, std::string name,
@@ -188,30 +169,29 @@ env::Task<void> PartitionScaler::CheckObstacles(KafkaClient* kafka, Cluster* clu
   }
   observed->obstacle = kafka::client::FindGrowthObstacle(cluster->readers, name);
   observed->has_full_volume = cluster->has_full_volume;
-  // The pause after a request that is now withdrawn would claim that the topic has enough partitions.
-  if (!IsSafeToGrow(limits, *observed)) topic.state.grown_ms.reset();
 }
 
 bool PartitionScaler::Decide(Topic& topic, const PartitionLimits& limits,
                              const PartitionObservation& observed) {
-  const PartitionDecision before = std::move(topic.scaling.decision);
-  topic.scaling.decision = DecidePartitions(limits, observed, topic.state);
-  const PartitionDecision& now = topic.scaling.decision;
-  if (now.grow) {
-    topic.scaling.partitions = std::max(topic.scaling.partitions, now.wanted);
-    topic.requested_ms = observed.time_ms;
-    log::Info("operator", "Autoscaling requests {} partitions instead of {}. {}", now.wanted,
-              observed.partitions, now.note);
-  } else if (topic.scaling.partitions > observed.partitions && IsSafeToGrow(limits, observed) &&
-             observed.time_ms - topic.requested_ms < kGrowthRequestTtlMs) {
-    // The partitions have not been added yet, so keep the decision that requested them.
-    topic.scaling.decision = before;
+  TopicScaling& scaling = topic.scaling;
+  PartitionDecision decision = DecidePartitions(limits, observed, topic.state);
+  // While the partitions have not been added, the decision that requested them remains.
+  if (scaling.partitions > observed.partitions && IsSafeToGrow(limits, observed) &&
+      observed.time_ms - topic.requested_ms < kGrowthRequestTtlMs)
     return false;
-  } else {
-    topic.scaling.partitions = 0;
+  const bool changed = decision.growth || decision.reason != scaling.decision.reason ||
+                       decision.wanted != scaling.decision.wanted || decision.note != scaling.decision.note ||
+                       topic.state.last_change != scaling.last_change;
+  if (decision.growth) {
+    decision.growth->time_ms = dependencies_.executor.clock().WallTimeMs();
+    topic.requested_ms = observed.time_ms;
+    log::Info("operator", "Autoscaling requests {} partitions instead of {}. {}", decision.growth->to,
+              observed.partitions, decision.note);
   }
-  return now.grow || now.reason != before.reason || now.wanted != before.wanted ||
-         (now.reason == autoscaling::partition_reason::kCountInUse && now.note != before.note);
+  scaling.partitions = decision.growth ? decision.growth->to : 0;
+  scaling.decision = std::move(decision);
+  scaling.last_change = topic.state.last_change;
+  return changed;
 }
 
 ScalerReports PartitionScaler::Reports() const {

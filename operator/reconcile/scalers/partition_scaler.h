@@ -2,8 +2,8 @@
 // latest decision for each topic. It notifies the TopicController of new decisions, and the TopicReconciler
 // then adds the partitions.
 //
-// The state is only in memory. That is sufficient, because it is rebuilt soon after a restart of the
-// operator, and added partitions persist in Kafka.
+// The last growth and its outcome are stored in the Topic's status. All other state is only in memory, because it is
+// rebuilt soon after a restart of the operator.
 //
 // PartitionScaler is not thread-safe. It must be used on one executor.
 #pragma once
@@ -57,20 +57,20 @@ class PartitionScaler {
     PartitionScalingState state;
     TopicScaling scaling;
     ScalerReport report;
-    int64_t requested_ms = 0;  // The time when scaling.partitions was last set.
+    std::optional<std::vector<GroupLag>> groups;  // They come from Cluster::lag.
+    int64_t requested_ms = 0;                     // The time when scaling.partitions was last set.
   };
   struct Cluster {
     SampleWindow window;
     std::map<std::string, Topic, std::less<>> topics;
     std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // The snapshot that was last evaluated.
+    env::MonotonicTime lag_expires;
     kafka::client::TopicReaders readers;  // They are only read while the load of some topic demands growth.
     bool has_full_volume = false;         // It expires together with `readers`.
     env::MonotonicTime readers_expire;
     int64_t brokers = 0;
     bool busy = false;  // True while this cluster is being evaluated.
   };
-  using GroupsByTopic = std::map<std::string, std::vector<GroupLag>, std::less<>>;
-  using Names = std::map<std::string, PartitionLimits, std::less<>>;
 
   // The input of one evaluation of a Kafka cluster.
   struct EvaluationInput {
@@ -82,11 +82,12 @@ class PartitionScaler {
   // Evaluates the topics of one cluster, and notifies `topics` of new decisions.
   env::Task<void> Evaluate(std::string key, EvaluationInput input, TopicController* topics,
                            env::StopSignal* stop);
-  GroupsByTopic NewLag(const std::string& key, Cluster& cluster, const Names& names) const;
-  env::Task<void> CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics, const Names* names);
+  // Makes `cluster.lag` the latest measurement. Returns true if it is a new one.
+  bool RefreshLag(const std::string& key, Cluster& cluster) const;
   // Sets `observed->obstacle` and `observed->has_full_volume` if the topic `name` is about to grow.
   env::Task<void> CheckObstacles(KafkaClient* kafka, Cluster* cluster, std::string name,
                                  PartitionLimits limits, PartitionObservation* observed);
+  // Returns true if the Topic must be reconciled.
   bool Decide(Topic& topic, const PartitionLimits& limits, const PartitionObservation& observed);
 
   const Dependencies dependencies_;

@@ -89,4 +89,20 @@ std::optional<double> SampleWindow::BytesInPerSecond(std::string_view topic) con
   return rate;
 }
 
+std::vector<double> SampleWindow::PartitionBytesInPerSecond(std::string_view topic,
+                                                            int32_t partitions) const {
+  std::vector<double> rates(static_cast<size_t>(partitions));
+  for (const BrokerInterval& broker : brokers_) {
+    const auto& before = broker.before->TopicOrEmpty(topic).partitions;
+    for (const auto& [index, after] : broker.after->TopicOrEmpty(topic).partitions) {
+      // The counter of a new leader may include an earlier leadership.
+      const auto known = before.find(index);
+      if (index >= partitions || known == before.end()) continue;
+      rates[static_cast<size_t>(index)] +=
+          CounterIncrease(known->second.bytes.in, after.bytes.in) / broker.seconds;
+    }
+  }
+  return rates;
+}
+
 }  // namespace dohle::reconcile

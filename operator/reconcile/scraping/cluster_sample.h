@@ -64,6 +64,8 @@ class SampleWindow {
   const std::vector<BrokerInterval>& brokers() const { return brokers_; }
   // Returns the rate at which producers wrote to `topic`, or nothing unless brokers() has all ready brokers.
   std::optional<double> BytesInPerSecond(std::string_view topic) const;
+  // Returns that rate for each of the first `partitions` partitions, as far as brokers() has measured it.
+  std::vector<double> PartitionBytesInPerSecond(std::string_view topic, int32_t partitions) const;
 
  private:
   SampleRef latest_;

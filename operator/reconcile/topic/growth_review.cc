@@ -100,7 +100,7 @@ void ReportRefusedGrowth(TopicDecision& decision, const TopicInput& input, const
     const std::optional<api::AutoscalingStatus>& stored = input.status->autoscaling;
     is_known = is_known || (stored && stored->message == message);
     status.autoscaling =
-        ScalingStatus(spec, stored, TopicScaling{0, {false, wanted, cause, message}}, observed.now_ms);
+        ScalingStatus(spec, stored, TopicScaling{0, {wanted, cause, message}}, observed.now_ms);
   }
   if (!is_known) decision.Warn(cause, "{}", message);
   if (status.partitions >= spec.MinPartitions()) return;

@@ -97,6 +97,7 @@ bool ReportMirror(TopicDecision& decision, const TopicInput& input, const Observ
     return false;
   }
   api::RemoveCondition(conditions, kGrowthBlockedCondition);
+  api::RemoveCondition(conditions, kGrowthIneffectiveCondition);
   decision.status.autoscaling.reset();
   api::SetCondition(
       conditions,

@@ -57,6 +57,7 @@ void DecideConflict(TopicDecision& decision, const TopicInput& input, const Obse
   decision.status = {};
   decision.status.conditions = input.status->conditions;
   api::RemoveCondition(decision.status.conditions, kGrowthBlockedCondition);
+  api::RemoveCondition(decision.status.conditions, kGrowthIneffectiveCondition);
   api::RemoveCondition(decision.status.conditions, kMirrorCondition);
   decision.status.deletion_policy = input.status->deletion_policy;
   decision.status.observed_generation = input.resource->meta.generation;
@@ -268,10 +269,22 @@ void ReportScaling(TopicDecision& decision, const TopicInput& input, const Obser
                    const std::optional<TopicScaling>& scaling) {
   std::optional<api::AutoscalingStatus>& status = decision.status.autoscaling;
   status = ScalingStatus(input.resource->spec, input.status->autoscaling, scaling, observed.now_ms);
-  if (!status || !IsGrowthBlocked(*status)) return;
-  if (input.status->autoscaling && input.status->autoscaling->reason == status->reason) return;
-  decision.Warn("PartitionsNotGrown", "Did not add partitions to topic {}. {}", input.resource->KafkaName(),
-                status->message);
+  if (status && IsGrowthIneffective(*status)) {
+    api::SetCondition(decision.status.conditions,
+                      {kGrowthIneffectiveCondition, "True", status->reason, status->last_change->message,
+                       input.resource->meta.generation},
+                      observed.now_ms);
+  } else {
+    api::RemoveCondition(decision.status.conditions, kGrowthIneffectiveCondition);
+  }
+  if (!status || (input.status->autoscaling && input.status->autoscaling->reason == status->reason)) return;
+  const std::string note =
+      fmt::format("Did not add partitions to topic {}. {}", input.resource->KafkaName(), status->message);
+  if (IsGrowthBlocked(*status)) {
+    decision.Warn("PartitionsNotGrown", "{}", note);
+  } else if (input.resource->spec.autoscaling->dry_run && status->wanted > input.topic->partitions) {
+    decision.Inform("PartitionsNotGrown", "{}", note);
+  }
 }
 
 // Returns true if the pass that wrote `status` found no surplus replicas. A Topic that is not Ready can prove that
@@ -490,6 +503,7 @@ void Complete(TopicDecision& decision, const TopicInput& input, const ObservedCl
   if (const auto& order = input.resource->spec.preserve_key_order)
     decision.status.key_order = api::KeyOrderStatus{.partitioner = order->partitioner};
   api::RemoveCondition(decision.status.conditions, kGrowthBlockedCondition);
+  api::RemoveCondition(decision.status.conditions, kGrowthIneffectiveCondition);
   decision.status.replicas = std::max<int32_t>(decision.create->replication_factor, 0);
   if (decision.status.replicas == 0) decision.requeue_after = kReplicationPoll;
   RecordDeletionPolicy(input.resource->spec, decision.status);

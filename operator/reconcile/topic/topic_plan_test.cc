@@ -16,6 +16,7 @@
 //   replication BROKERS FEWEST MOST PARTITIONS REPLICAS...
 //   autoscaling MAX [WANTED REASON]    The spec's limit and the stored status of autoscaling.
 //   wants PARTITIONS REASON NOTE       The autoscaler's decision. With `holds`, it may not add partitions.
+//   failed MESSAGE                     The autoscaler's last growth did not help. It follows `holds`.
 //   obstacle KIND CAUSE                Growth could stop an application. KIND is `certain` or `unknown`.
 //   approve PARTITIONS                 The value of the annotation that approves a growth.
 #include "operator/reconcile/topic/topic_plan.h"
@@ -153,10 +154,10 @@ struct Scenario {
   }
   void ReadScalingDecision(std::istringstream& in, bool grow) {
     scaling.emplace();
-    scaling->decision.grow = grow;
     in >> scaling->decision.wanted >> scaling->decision.reason;
     if (grow) scaling->partitions = scaling->decision.wanted;
     std::getline(in >> std::ws, scaling->decision.note);
+    if (grow) scaling->decision.growth = {.to = scaling->partitions, .message = scaling->decision.note};
   }
   void ReadLine(const std::string& line) {
     std::istringstream in(line);
@@ -167,6 +168,10 @@ struct Scenario {
     if (verb == "seen") return ReadObserved(in);
     if (verb == "autoscaling") return ReadAutoscaling(in);
     if (verb == "wants" || verb == "holds") return ReadScalingDecision(in, verb == "wants");
+    if (verb == "failed") {
+      scaling->last_change = {.outcome = api::ScalingOutcome::kDidNotHelp};
+      std::getline(in >> std::ws, scaling->last_change->message);
+    }
     if (verb == "approve") in >> resource.approved_partitions;
     if (verb == "obstacle") {
       in >> word;

@@ -13,15 +13,11 @@ bool IsGrowth(const std::string& cause) {
 bool NeedsNoGrowth(const std::string& cause) {
   return cause == scaling_reason::kWithinTargets || cause == scaling_reason::kNoData;
 }
-// The messages of these reasons change only together with the obstacle that they name.
-bool NamesObstacle(const std::string& cause) {
-  return cause == scaling_reason::kCountInUse || cause == topic_reason::kKeyOrderAtRisk;
-}
 
 }  // namespace
 
 int32_t DesiredPartitions(const api::TopicSpec& spec, const std::optional<TopicScaling>& scaling) {
-  if (!spec.autoscaling || !scaling) return spec.MinPartitions();
+  if (!spec.autoscaling || spec.autoscaling->dry_run || !scaling) return spec.MinPartitions();
   return std::max(spec.MinPartitions(), std::min(scaling->partitions, spec.autoscaling->max_partitions));
 }
 
@@ -33,18 +29,17 @@ std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
   // Keep the stored status while nothing is known, as after a restart of the operator.
   if (!scaling || scaling->decision.reason == scaling_reason::kNoData) return stored;
   const autoscaling::PartitionDecision& decision = scaling->decision;
-  if (stored) {
-    const bool same = stored->reason == decision.reason && stored->wanted == decision.wanted &&
-                      (!NamesObstacle(decision.reason) || stored->message == decision.note);
-    // After a growth, its reason is more informative than WithinTargets.
-    const bool less_informative = decision.reason == scaling_reason::kWithinTargets &&
-                                  IsGrowth(stored->reason) && stored->wanted == decision.wanted;
-    if (same || less_informative) return stored;
-  }
   api::AutoscalingStatus status{
       .wanted = decision.wanted, .reason = decision.reason, .message = decision.note, .since_ms = now_ms};
-  if (stored) status.scaled_ms = stored->scaled_ms;
-  if (IsGrowth(decision.reason)) status.scaled_ms = now_ms;
+  if (stored && stored->reason == status.reason && stored->wanted == status.wanted)
+    status.since_ms = stored->since_ms;
+  if (decision.growth && DesiredPartitions(spec, scaling) == decision.growth->to) {
+    status.last_change = decision.growth;
+  } else if (scaling->last_change) {
+    status.last_change = scaling->last_change;
+  } else if (stored) {
+    status.last_change = stored->last_change;
+  }
   return status;
 }
 
@@ -52,11 +47,20 @@ bool IsGrowthBlocked(const api::AutoscalingStatus& status) {
   return !IsGrowth(status.reason) && !NeedsNoGrowth(status.reason);
 }
 
+bool IsGrowthIneffective(const api::AutoscalingStatus& status) {
+  return status.last_change && status.last_change->outcome == api::ScalingOutcome::kDidNotHelp &&
+         (status.reason == scaling_reason::kNoGain || status.reason == scaling_reason::kHotPartition);
+}
+
 bool SameScaling(const std::optional<api::AutoscalingStatus>& a,
                  const std::optional<api::AutoscalingStatus>& b) {
-  if (a.has_value() != b.has_value()) return false;
-  return !a || (a->wanted == b->wanted && a->reason == b->reason &&
-                (!NamesObstacle(a->reason) || a->message == b->message));
+  if (!a || !b) return a.has_value() == b.has_value();
+  // The message of a change includes its outcome.
+  const auto change_of = [](const api::AutoscalingStatus& status) {
+    return status.last_change ? std::string_view(status.last_change->message) : std::string_view();
+  };
+  return a->wanted == b->wanted && a->reason == b->reason && a->message == b->message &&
+         change_of(*a) == change_of(*b);
 }
 
 }  // namespace dohle::reconcile

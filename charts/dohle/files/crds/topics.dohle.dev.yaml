@@ -115,6 +115,10 @@ spec:
                 autoscaling:
                   description: Lets the operator add partitions when the load needs them. The operator never removes partitions. If omitted, the topic keeps the partitions that it has.
                   properties:
+                    dryRun:
+                      default: false
+                      description: If true, the autoscaler reports its decisions but adds no partitions.
+                      type: boolean
                     keyOrder:
                       default: Strict
                       description: Whether the records of one key must stay in one partition. With `Strict`, autoscaling does not add partitions unless the brokers confirm that no record of the topic has a key, and the status shows how many the load would need. With `Relaxed`, new records of a key may go to another partition than its older records. A compacted topic never grows automatically. If omitted, it is `Strict`. It has no effect with `spec.preserveKeyOrder`.
@@ -129,7 +133,7 @@ spec:
                       minimum: 1
                       type: integer
                     targetBytesPerSecondPerPartition:
-                      description: The produce rate that one partition should handle, as a Kubernetes quantity such as `10Mi`. The operator adds partitions when the rate exceeds the target for a minute, or twice the target for a few seconds. If omitted, the produce rate does not add partitions.
+                      description: The produce rate that one partition should handle, as a Kubernetes quantity such as `10Mi`. The operator adds partitions when the rate exceeds the target for a minute, or twice the target for 30 seconds. If omitted, the produce rate does not add partitions.
                       maxLength: 32
                       maximum: 999999999999999
                       minimum: 1
@@ -139,7 +143,8 @@ spec:
                         - message: must be a size such as 10Gi or 500M
                           rule: type(self) in [type(0)] || isQuantity(self)
                     targetLagSeconds:
-                      description: "The lag in seconds that a consumer group may have. The operator adds partitions only if that can help: the group has a consumer for each partition, all partitions make progress, and most of them lag. If omitted, lag does not add partitions."
+                      default: 60
+                      description: The lag in seconds that a consumer group may have. The operator adds partitions only if the group falls further behind although it has a consumer for each partition.
                       format: int32
                       maximum: 86400
                       minimum: 1
@@ -147,9 +152,6 @@ spec:
                   required:
                     - maxPartitions
                   type: object
-                  x-kubernetes-validations:
-                    - message: Autoscaling needs a target. Set targetBytesPerSecondPerPartition, targetLagSeconds, or both.
-                      rule: has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)
                 bootstrapServers:
                   description: The addresses of any Kafka cluster, as `host:port,host:port`. Omit it if you set `cluster`. It cannot be changed or removed. On Kubernetes, an administrator must allow this field for the namespace.
                   maxLength: 1024
