@@ -103,11 +103,10 @@ struct ExpectedPeak {
 
 // The latest decision of the autoscaler of a Cluster or a Topic.
 struct AutoscalingStatus {
-  int32_t wanted = 0;     // The number of brokers or partitions that the load needs.
-  std::string reason;     // One CamelCase word.
-  std::string message;    // An explanation with the measurements at the time of the decision.
-  int64_t since_ms = 0;   // The Unix time at which `wanted` and `reason` got their current values.
-  int64_t scaled_ms = 0;  // The Unix time of the last scaling, or 0 if there was none.
+  int32_t wanted = 0;    // The number of brokers or partitions that the load needs.
+  std::string reason;    // One CamelCase word.
+  std::string message;   // An explanation with the measurements at the time of the decision.
+  int64_t since_ms = 0;  // The Unix time at which `wanted` and `reason` got their current values.
   std::optional<ScalingChange> last_change = {};
   std::optional<ExpectedPeak> recurring_peak = {};  // Only a Cluster has one.
 };

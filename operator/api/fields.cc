@@ -149,8 +149,6 @@ void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>
             s.message);
         v.Time({.name = "since", .doc = "The time at which the autoscaler first made this decision."},
                s.since_ms);
-        v.Time({.name = "lastScaleTime", .doc = "The time at which the autoscaler last changed the number."},
-               s.scaled_ms);
         v.OptionalObject({.name = "lastChange", .doc = "The last change that the autoscaler has made."},
                          s.last_change, DescribeScalingChange);
         v.OptionalObject(

@@ -125,37 +125,31 @@ def test_autoscaling_burst_adds_partitions(shared_world):
 
 class TestLag:
     def test_autoscaling_lag_adds_partitions(self, world):
-        """The topic grows when each partition has a consumer that is too slow.
-
-        It stops growing unless consumers are added.
-        """
+        """The topic grows when each partition has a consumer that is too slow, and others are idle."""
         world.up(
             topic(
                 "lagging",
                 partitions=2,
-                autoscaling={"maxPartitions": 16, "targetLagSeconds": 1, "keyOrder": "Relaxed"},
+                autoscaling={"maxPartitions": 4, "targetLagSeconds": 1, "keyOrder": "Relaxed"},
             )
         )
         load = _load(world, "lagging", 150)
         readers = Child(
-            [world.python, CLIENTS / "readers.py", world.bootstrap, "lagging", "slow", 2, 25],
+            [world.python, CLIENTS / "readers.py", world.bootstrap, "lagging", "slow", 4, 25],
             world.scratch / "readers.err",
         )
         try:
             note = world.event("lagging", "PartitionsGrown", LONG)
             contains(note, "from 2 to 4", "the event")
             contains(note, "group slow is ", "the event")
-            contains(note, "with 2 consumers", "the event")
+            contains(note, "with 4 consumers", "the event")
 
-            def held(thing):
-                return (thing["status"].get("autoscaling") or {}).get(
-                    "reason"
-                ) == "FewerConsumersThanPartitions"
+            def checked(thing):
+                return thing["status"]["autoscaling"].get("lastChange", {}).get("outcome") == "Helped"
 
-            status = world.until("Topic", "lagging", held, "more partitions would not help", LONG)["status"]
-            contains(status["autoscaling"]["message"], "The topic has 4 partitions", "the status")
+            status = world.until("Topic", "lagging", checked, "the growth has helped", LONG)["status"]
             change = status["autoscaling"]["lastChange"]
-            equal(("slow", "Pending"), (change["group"], change["outcome"]), "the last change")
+            equal("slow", change["group"], "the group of the last change")
             contains(change["message"], "With 4 partitions and as many consumers", "the last change")
             equal(4, world.partitions("lagging"), "the number of partitions")
         finally:

@@ -162,11 +162,11 @@ def test_autoscaling_counts_a_consumer_group(shared_world):
         world, "lagging", 2, autoscaling={"maxPartitions": 16, "targetLagSeconds": 1, "keyOrder": "Relaxed"}
     )
     load = start_load(world, "lagging", 150)
-    with _readers(world, "lagging", "slow", "consumer", 2, 25):
+    with _readers(world, "lagging", "slow", "consumer", 3, 25):
         note = world.event("lagging", "PartitionsGrown", LONG)
     load.end()
     contains(note, "from 2 to 4", "the event")
-    contains(note, "with 2 consumers", "the event")
+    contains(note, "with 3 consumers", "the event")
 
 
 class TestExternalCluster:

@@ -31,14 +31,17 @@ def test_series_appear_and_disappear_with_their_resources(world):
         autoscaling=scaling,
     )
     eventually(
-        lambda: len(families(r"dohle_\w+_autoscaler_")) == 11,
+        lambda: (
+            len(families(r"dohle_\w+_autoscaler_")) == 11
+            and world.metric("dohle_cluster_autoscaler_target", metric="bytes_per_second")
+        ),
         "both autoscalers publish all of their families",
         SOON,
     )
     for name, labels, value in [
         ("cluster_autoscaler_target", {"metric": "bytes_per_second"}, 1 << 20),
         ("cluster_autoscaler_target", {"metric": "cpu_ratio"}, 9),
-        ("cluster_autoscaler_target", {"metric": "disk_ratio"}, None),
+        ("cluster_autoscaler_target", {"metric": "processor_busy_ratio"}, 0.7),
         ("cluster_autoscaler_min_brokers", {}, 2),
         ("cluster_autoscaler_max_brokers", {}, 3),
         ("topic_autoscaler_target", {"topic": "grows", "metric": "lag_seconds"}, 60),

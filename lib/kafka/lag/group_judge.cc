@@ -239,7 +239,16 @@ void GroupJudge::UpdateConsumersNeeded(const GroupSize& group, const GroupProgre
       needed_ms_ = now_ms_;
     }
   }
-  if (!IsShare(group)) needed = std::min(*needed, Slots(group, progress));
+  const int32_t slots = Slots(group, progress);
+  if (verdict_.bottleneck == Bottleneck::kPartitions) {
+    // The idle members show the partition autoscaler that new partitions would be read. One growth doubles them at most.
+    needed = std::clamp(Consumers(kConsumerHeadroom * progress.all.written / *speed), slots + 1, 2 * slots);
+  } else if (!IsShare(group)) {
+    needed = std::min(*needed, slots);
+  }
+  // A HorizontalPodAutoscaler ignores a difference of up to a tenth, which would leave the group behind forever.
+  if (verdict_.bottleneck == Bottleneck::kConsumers && *needed > group.members)
+    needed = std::max(*needed, group.members + group.members / 10 + 1);
   if (ceiling_) needed = std::min(*needed, ceiling_->consumers);
   DOHLE_CHECK(*needed >= 1);
 }

@@ -173,7 +173,7 @@ TEST(GroupJudgeTest, FindsTheBottleneck) {
   Observer few(4, 4), hot(4, 4), share(4, 4);
   few.Run(90, 800);
   EXPECT_EQ(few.last.bottleneck, Bottleneck::kPartitions);
-  EXPECT_EQ(few.last.consumers_needed, 4);
+  EXPECT_EQ(few.last.consumers_needed, 8);
   hot.Run(90, 300, 1);
   EXPECT_THAT(VerdictText("billing", hot.last), HasSubstr("Partition orders-0 gets more than one consumer"));
   share.edit = [](LagSnapshot& snapshot) { snapshot.groups[0].type = GroupType::kShare; };

@@ -27,7 +27,7 @@ std::string AdviceText(const GroupVerdict& verdict) {
       if (!verdict.consumers_needed) return " Add consumers.";
       return fmt::format(" It needs {}.", ConsumersText(*verdict.consumers_needed));
     case Bottleneck::kPartitions:
-      return fmt::format(" It has partitions for only {}, which is not enough. Add partitions and consumers.",
+      return fmt::format(" It needs at least {}, and a partition for each of them.",
                          ConsumersText(verdict.consumers_needed.value_or(1)));
     case Bottleneck::kHotPartition:
       return fmt::format(

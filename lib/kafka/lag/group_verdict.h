@@ -36,9 +36,10 @@ struct GroupVerdict {
   std::optional<double> consumer_records_per_second = {};
   // The time until the backlog is read. It is set only for kCatchesUp.
   std::optional<double> catch_up_seconds = {};
-  // The number of consumers with which the group would keep up. It is never more than can help, so a Deployment
-  // can be scaled on it. It rises at once, falls after five minutes, and is kept while the verdict is kUnknown. It is
-  // empty if the group has never had a verdict, or if it commits without members.
+  // The number of consumers with which the group would keep up, on which a Deployment can be scaled. It exceeds the
+  // partitions only while the group falls behind, and then at most twofold. It rises at once, falls after five minutes,
+  // and is kept while the verdict is kUnknown. It is empty if the group has never had a verdict, or if it commits without
+  // members.
   std::optional<int32_t> consumers_needed = {};
   // The partition that is stuck or hot. `topic` is empty otherwise.
   std::string topic = {};

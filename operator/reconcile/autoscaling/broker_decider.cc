@@ -348,7 +348,8 @@ void CheckOutcome(const Situation& s, const Usage& usage) {
     helped = helped || s.Capacity() >= std::lerp(change->measured, change->predicted, kMinGainShare);
   }
   // A failure prevents further changes, so one noisy window must not establish it.
-  const bool may_fail = s.now_ms - s.state.moving_ms >= 3 * s.window_ms && s.now_ms - s.state.changed_ms >= kTrialMs;
+  const bool may_fail =
+      s.now_ms - s.state.moving_ms >= 3 * s.window_ms && s.now_ms - s.state.changed_ms >= kTrialMs;
   if (!helped && !(pending && may_fail)) return;
   if (!pending) change->message = change->message.substr(0, change->message.rfind(kOutcomeStart));
   change->outcome = helped ? ScalingOutcome::kHelped : ScalingOutcome::kDidNotHelp;

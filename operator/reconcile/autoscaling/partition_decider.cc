@@ -31,8 +31,6 @@ struct GrowthThreshold {
 constexpr std::array<GrowthThreshold, 2> kGrowthThresholds = {{{60'000, 1.1}, {30'000, 2.0}}};
 // A group must lack partitions for this long.
 constexpr int64_t kShortageMs = 20'000;
-// A growth that could harm a group is delayed until the group is this many times its target behind.
-constexpr double kLagFactorWithoutConsumers = 5;
 constexpr int64_t kMaxPostponementMs = 900'000;
 // The measurements must agree for these times before a growth counts as a success or as a failure.
 constexpr int64_t kHelpedAfterMs = 10'000, kFailedAfterMs = 30'000;
@@ -278,17 +276,14 @@ PartitionDecision RefuseForKeys(const PartitionObservation& observed, PartitionD
 
 // A backlog stays in the old partitions, and after a growth the default assignor gives those to fewer consumers than
 // before. Returns a group that would therefore need longer to catch up, because nothing suggests that it will get more
-// consumers. A group that is very far behind is not spared, because waiting has not helped it either.
-const GroupLag* FindHarmedGroup(const PartitionLimits& limits, const PartitionObservation& observed,
-                                const PartitionScalingState& state) {
+// consumers.
+const GroupLag* FindHarmedGroup(const PartitionObservation& observed, const PartitionScalingState& state) {
   for (const GroupLag& group : GroupsOf(observed)) {
     const bool gets_consumers = group.members > observed.partitions ||
                                 state.groups.at(group.group).gets_members ||
                                 (state.last_change && state.last_change->group == group.group &&
                                  state.last_change->outcome == api::ScalingOutcome::kHelped);
-    if (group.verdict.has_backlog && group.members > 1 && !gets_consumers &&
-        group.seconds <= kLagFactorWithoutConsumers * limits.lag_seconds)
-      return &group;
+    if (group.verdict.has_backlog && group.members > 1 && !gets_consumers) return &group;
   }
   return nullptr;
 }
@@ -323,13 +318,12 @@ PartitionDecision PlanGrowthFor(const PartitionLimits& limits, const PartitionOb
                                                                 "that would help and suit the clients is {}.",
                                                                 allowed, *choose(INT32_MAX)));
   }
-  if (const GroupLag* harmed = FindHarmedGroup(limits, observed, state)) {
+  if (const GroupLag* harmed = FindHarmedGroup(observed, state)) {
     return blocked(
         partition_reason::kNoGain,
         fmt::format("they would slow down group {} while it has a backlog and gets no more consumers. The "
-                    "topic waits until that group has caught up, has more than {}, or is {} behind.",
-                    NameOf(*harmed), CountText(observed.partitions, "consumer"),
-                    Seconds(static_cast<int64_t>(kLagFactorWithoutConsumers * limits.lag_seconds * 1000))));
+                    "topic waits until that group has caught up or has more than {}.",
+                    NameOf(*harmed), CountText(observed.partitions, "consumer")));
   }
   if (observed.has_full_volume) {
     return blocked(

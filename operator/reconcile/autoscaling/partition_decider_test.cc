@@ -412,15 +412,15 @@ TEST_F(PartitionLagTest, GrowsForIdleConsumersAndRecordsTheOutcome) {
                   "The growth helped: the group reads 5.. records/s with 6 consumers"));
 }
 
-TEST_F(PartitionLagTest, WithoutIdleConsumersGrowsLateAndOnce) {
-  Run(300, 800);
+TEST_F(PartitionLagTest, GrowsOnlyOnceAFurtherConsumerIsWaiting) {
+  Run(3000, 800);
   EXPECT_EQ(model_.partitions(), 4);
   EXPECT_EQ(decision_.reason, partition_reason::kNoGain);
+  EXPECT_THAT(decision_.note, HasSubstr("or has more than 4 consumers"));
   EXPECT_EQ(decision_.wanted, 10);
-  Run(3000, 800);
-  EXPECT_EQ(model_.partitions(), 8);
-  EXPECT_EQ(decision_.reason, partition_reason::kFewConsumers);
-  EXPECT_EQ(state_.last_change->outcome, api::ScalingOutcome::kPending);
+  model_.Resize(4, 8);
+  Run(90, 800);
+  EXPECT_GE(model_.partitions(), 8);
 }
 
 TEST_F(PartitionLagTest, DoesNotRepeatAGrowthThatDidNotHelpEvenAfterARestart) {

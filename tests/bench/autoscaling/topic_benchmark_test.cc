@@ -12,11 +12,7 @@ using enum PartitionPolicy;
 TEST(TopicBenchmarkTest, DohleIsNoWorseThanDoingNothing) {
   for (const TopicWorkload& workload : PartitionWorkloads(2)) {
     const TopicScore dohle = PlayTopic(workload, kDohle);
-    if (workload.name == kTradeOffWorkload) {
-      EXPECT_EQ(dohle.growths, 1);
-    } else {
-      EXPECT_LE(dohle.overloaded_seconds, PlayTopic(workload, kNever).overloaded_seconds) << workload.name;
-    }
+    EXPECT_LE(dohle.overloaded_seconds, PlayTopic(workload, kNever).overloaded_seconds) << workload.name;
   }
 }
 
@@ -25,6 +21,14 @@ TEST(TopicBenchmarkTest, AStepGetsThePartitionsThatItNeeds) {
   const TopicScore dohle = PlayTopic(step, kDohle);
   EXPECT_LE(dohle.overloaded_seconds, 600);
   EXPECT_LE(dohle.partitions, 2 * PlayTopicOptimum(step).partitions);
+  EXPECT_EQ(dohle.reason, "WithinTargets");
+}
+
+TEST(TopicBenchmarkTest, AGroupWithAConsumerForEachPartitionRecovers) {
+  TopicWorkload step = TopicStepWorkload(4);
+  step.partitions = step.consumers;
+  const TopicScore dohle = PlayTopic(step, kDohle);
+  EXPECT_LE(dohle.overloaded_seconds, 1800);
   EXPECT_EQ(dohle.reason, "WithinTargets");
 }
 

@@ -117,7 +117,9 @@ class TopicPlayer {
                               ? consumers_needed_.value_or(replicas_)
                               : static_cast<double>(lag_.lags[0].Records().value_or(0)) /
                                     (workload_.lag_threshold_seconds * kConsumerRecordsPerSecond);
-    const int32_t recommended = std::clamp(HpaCount(replicas_, metric / replicas_), 1, model_.partitions());
+    const int32_t most =
+        workload_.consumer_policy == ConsumerPolicy::kOnLag ? model_.partitions() : kTopicMaxPartitions;
+    const int32_t recommended = std::clamp(HpaCount(replicas_, metric / replicas_), 1, most);
     recommendations_.push_back(recommended);
     if (std::ssize(recommendations_) > kHpaStabilizationSeconds / kHpaIntervalSeconds)
       recommendations_.pop_front();

@@ -128,7 +128,8 @@ std::vector<TopicWorkload> PartitionWorkloads(uint32_t seed) {
        kFixed},
       {"Fixed consumers get twice their capacity for 5 min", kTopicHourSeconds, Plateau(2, 8, 300), 4, 4,
        kFixed},
-      {kTradeOffWorkload, 2 * kTopicHourSeconds, Plateau(2, 8, 900), 4, 4, kFixed},
+      {"Fixed consumers get twice their capacity for 15 min", 2 * kTopicHourSeconds, Plateau(2, 8, 900), 4, 4,
+       kFixed},
   };
 }
 

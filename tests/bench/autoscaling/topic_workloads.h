@@ -25,10 +25,6 @@ TopicWorkload TopicStepWorkload(double factor);
 TopicWorkload TopicHotKeyWorkload();
 TopicWorkload SlowDatabaseWorkload();
 
-// On this load, Dohle is worse than doing nothing. It grows the topic for a group that is far behind, and cannot know
-// that the group will get no more consumers and that the load will fall.
-inline constexpr char kTradeOffWorkload[] = "Fixed consumers get twice their capacity for 15 min";
-
 // Returns the loads on which the policies for partitions are compared.
 std::vector<TopicWorkload> PartitionWorkloads(uint32_t seed);
 // Returns the loads on which the policies for consumers are compared. Their topics have enough partitions.
