@@ -527,6 +527,7 @@ void Broker::Parts::ServeMetrics() {
   metrics_source =
       std::make_unique<server::BrokerMetricsSource>(security.inter_broker_env(), std::move(components));
   has_metrics_source = true;
+  if (config().broker_role && !stopping) metrics_source->StartWatchingLag();
   if (admin == nullptr) return;
   admin->Ready([this](server::MetricsView view) { return Scrape(view); },
                [this] { return progress.Check(); });
@@ -651,6 +652,7 @@ env::Task<void> Broker::Parts::Stop() {
   const bool keeps_serving =
       registration() != nullptr && membership->HasOtherBrokers() && !metadata_log->Describe().failed;
   if (keeps_serving) co_await registration()->Stop();
+  if (metrics_source != nullptr) metrics_source->Stop();
   if (participant != nullptr) co_await participant->coordinators.Stop();
   if (shares != nullptr) co_await shares->StopPersister();
   if (archive_plane != nullptr) co_await archive_plane->Stop();
@@ -686,7 +688,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (transactions != nullptr) co_await transactions->Stop();
   if (shares != nullptr) co_await shares->Stop();
   co_await security.Stop();
-  if (metrics_source != nullptr) metrics_source->Stop();
+  if (metrics_source != nullptr) co_await metrics_source->Join();
   if (share_lag != nullptr) share_lag->Stop();
   if (admin != nullptr) admin->Stop();
 }

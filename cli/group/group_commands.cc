@@ -25,6 +25,39 @@ Cell LagSecondsCell(const kafka::lag::GroupLag& lag) {
   return lag.seconds ? Cell(static_cast<int64_t>(std::ceil(*lag.seconds))) : Cell();
 }
 
+// People see a few words, and JSON has the name that the metrics use.
+Cell VerdictCell(const kafka::lag::GroupVerdict& verdict) {
+  if (verdict.verdict == kafka::lag::Verdict::kUnknown) return {};
+  Cell cell(kafka::lag::VerdictName(verdict.verdict));
+  cell.text = kafka::lag::VerdictSummary(verdict);
+  return cell;
+}
+
+std::string Explanation(const kafka::lag::GroupSize& group, bool verdicts_reported) {
+  if (verdicts_reported || group.verdict.verdict != kafka::lag::Verdict::kUnknown)
+    return kafka::lag::VerdictText(group.group, group.verdict);
+  return "The coordinator has sent no verdict. Apache Kafka never does. With --watch, this command judges "
+         "the "
+         "group itself within about 80 seconds.";
+}
+
+// Adds the figures that people find in the explanation.
+void AddVerdictFigures(const kafka::lag::GroupVerdict& verdict, Report& report) {
+  const auto rate = [&](double value) {
+    return verdict.verdict == kafka::lag::Verdict::kUnknown ? Cell() : Cell(value);
+  };
+  const bool has_bottleneck = verdict.bottleneck != kafka::lag::Bottleneck::kNone;
+  const bool has_partition = !verdict.topic.empty();
+  report.fields.insert(
+      report.fields.end(),
+      {{"bottleneck", has_bottleneck ? Cell(kafka::lag::BottleneckName(verdict.bottleneck)) : Cell()},
+       {"catch_up_seconds", verdict.catch_up_seconds ? Cell(std::ceil(*verdict.catch_up_seconds)) : Cell()},
+       {"written_per_second", rate(verdict.written_per_second)},
+       {"read_per_second", rate(verdict.read_per_second)},
+       {"verdict_topic", has_partition ? Cell(verdict.topic) : Cell()},
+       {"verdict_partition", has_partition ? Cell(verdict.partition) : Cell()}});
+}
+
 Cell TextOrAbsent(const std::string& text) { return text.empty() ? Cell() : Cell(text); }
 
 // People see "orders:0,1 refunds:0", and JSON has an object that maps each topic to its partitions.
@@ -57,7 +90,8 @@ Table MemberTable(const Group& group, bool verbose) {
   return table;
 }
 
-Report GroupReport(const Group& group, const kafka::lag::LagSnapshot& snapshot, bool verbose) {
+Report GroupReport(const Group& group, const kafka::lag::ClusterLag& measured, bool verbose) {
+  const kafka::lag::LagSnapshot& snapshot = *measured.snapshot;
   const kafka::lag::GroupLag lag = kafka::lag::LagByGroup(snapshot).at(0);
   // A partition has a list of members, because the members of a share group read the same partitions.
   std::map<TopicPartition, std::vector<std::string>> readers;
@@ -90,7 +124,10 @@ Report GroupReport(const Group& group, const kafka::lag::LagSnapshot& snapshot, 
                  {"coordinator", group.coordinator},
                  {"member_count", Cell::IfKnown(group.member_count)},
                  {"lag", TotalLagCell(lag)},
-                 {"lag_seconds", LagSecondsCell(lag)}},
+                 {"lag_seconds", LagSecondsCell(lag)},
+                 {"verdict", VerdictCell(lag.group->verdict)},
+                 {"consumers_needed", Cell::IfKnown(lag.group->verdict.consumers_needed.value_or(-1))},
+                 {"explanation", Explanation(*lag.group, measured.verdicts_reported)}},
                 {{"partitions", std::move(partitions)}, {"members", MemberTable(group, verbose)}}};
   if (verbose) {
     report.fields.emplace_back("assignor", TextOrAbsent(group.assignor));
@@ -102,15 +139,16 @@ Report GroupReport(const Group& group, const kafka::lag::LagSnapshot& snapshot, 
 Status RunGroupList(const Invocation&, Session& session) {
   const GroupList list = ReadAllGroups(session);
   if (list.groups.empty()) DOHLE_RETURN_IF_ERROR(list.status);
-  const kafka::lag::ClusterLag measured = ReadLag(session, list.groups, kLagPatience);
+  kafka::lag::LagMeter meter(session.env().clock);
+  const kafka::lag::ClusterLag measured = ReadLag(session, meter, list.groups, kLagPatience);
   // Both lists are sorted by id.
   const std::vector<kafka::lag::GroupLag> lags = kafka::lag::LagByGroup(*measured.snapshot);
-  Table table{{"group", "kind", "state", "members", "lag"}};
+  Table table{{"group", "kind", "state", "members", "lag", "verdict"}};
   if (session.options().json) table.columns.insert(table.columns.end(), {"minimum_lag", "lag_seconds"});
   for (const Group& group : list.groups) {
     const kafka::lag::GroupLag& lag = lags.at(table.rows.size());
-    table.rows.push_back(
-        {group.id, group.kind, group.state, Cell::IfKnown(group.member_count), TotalLagCell(lag)});
+    table.rows.push_back({group.id, group.kind, group.state, Cell::IfKnown(group.member_count),
+                          TotalLagCell(lag), VerdictCell(lag.group->verdict)});
     if (session.options().json)
       table.rows.back().insert(table.rows.back().end(), {Cell(lag.minimum_records), LagSecondsCell(lag)});
   }
@@ -123,13 +161,16 @@ Status RunGroupDescribe(const Invocation& invocation, Session& session) {
   if (interval < absl::Milliseconds(10))
     return absl::InvalidArgumentError("--interval must be at least 10ms.");
   const bool watch = invocation.Has("--watch");
+  kafka::lag::LagMeter meter(session.env().clock);
   for (bool first = true;; first = false) {
     const StatusOr<Group> group = ReadGroup(session, invocation.arguments[0]);
     Status problem = group.status();
     Report report{{{"group", invocation.arguments[0]}, {"lag", Cell()}}};
     if (group.ok()) {
-      const kafka::lag::ClusterLag measured = ReadLag(session, {&*group, 1}, watch ? interval : kLagPatience);
-      report = GroupReport(*group, *measured.snapshot, invocation.Has("--verbose") || session.options().json);
+      const kafka::lag::ClusterLag measured =
+          ReadLag(session, meter, {&*group, 1}, watch ? interval : kLagPatience);
+      report = GroupReport(*group, measured, invocation.Has("--verbose") || session.options().json);
+      if (session.options().json) AddVerdictFigures(measured.snapshot->groups.at(0).verdict, report);
       problem = measured.status;
     } else if (first || !IsTransient(problem)) {
       return problem;
@@ -178,14 +219,24 @@ Subject GroupCommands() {
       "partitions, and is "
       "null in JSON. The committed offset of a share group is its oldest unfinished record. Without the "
       "permission to read the topic, the lag includes transaction markers, and the lag in seconds is "
-      "unknown.";
+      "unknown.\n\n"
+      "The verdict states whether the group keeps up, catches up, falls behind, is stuck or is stopped. It "
+      "comes "
+      "from the group's coordinator, which needs 20 to 80 seconds to judge a new group. Apache Kafka gives "
+      "no "
+      "verdict, but `describe --watch` forms its own.";
   return {
       "group",
       "Inspects groups of every kind and changes their offsets.",
-      {{"list", "", "Lists the groups with their total lag.", RunGroupList, {}, kLagDetails},
+      {{"list",
+        "",
+        "Lists the groups with their total lag and their verdict.",
+        RunGroupList,
+        {},
+        kLagDetails},
        {"describe",
         "GROUP",
-        "Shows a group's members and the lag of each partition.",
+        "Shows why a group lags, its members, and the lag of each partition.",
         RunGroupDescribe,
         {{"-w,--watch", "", "Keeps the output up to date until you interrupt the command."},
          {"--interval", "DURATION", "Waits this long between the updates of --watch. The default is 2s."},

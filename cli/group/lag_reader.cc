@@ -22,6 +22,11 @@ kafka::lag::ConsumerGroup MeasuredGroup(const Group& group, const std::set<std::
     measured.topics[partition.topic][partition.partition.value()] = offset;
   for (const kafka::client::ShareOffset& offset : group.share_offsets)
     kafka::lag::AddShareOffset(offset, measured);
+  std::set<std::string> assigned;
+  for (const GroupMember& member : group.members) {
+    for (const TopicPartition& partition : member.assignment) assigned.insert(partition.topic);
+  }
+  measured.AddMemberTopics(assigned);
   return measured;
 }
 
@@ -38,7 +43,8 @@ Status FindUnreadBounds(const kafka::lag::LagSnapshot& snapshot) {
 
 }  // namespace
 
-kafka::lag::ClusterLag ReadLag(Session& session, std::span<const Group> groups, absl::Duration patience) {
+kafka::lag::ClusterLag ReadLag(Session& session, kafka::lag::LagMeter& meter, std::span<const Group> groups,
+                               absl::Duration patience) {
   std::set<std::string> names;
   for (const Group& group : groups) names.insert(group.topics.begin(), group.topics.end());
   const env::MonotonicTime deadline = session.env().clock.Now() + patience;
@@ -49,11 +55,10 @@ kafka::lag::ClusterLag ReadLag(Session& session, std::span<const Group> groups, 
     for (const auto& topic : existing.topics) topics.push_back(kafka::lag::LeadersOf(topic));
     std::vector<kafka::lag::ConsumerGroup> measured;
     for (const Group& group : groups) measured.push_back(MeasuredGroup(group, existing.unreadable));
-    kafka::lag::LagMeter meter(session.env().clock);
     // A short interval of a watch must not make a healthy leader look unresponsive.
     const absl::Duration timeout = std::min(session.options().timeout, absl::Seconds(10));
-    result.snapshot = session.Wait(kafka::lag::MeasureAsClient(
-        &meter, session.SharedClient(), std::move(topics), std::move(measured), timeout));
+    result = session.Wait(kafka::lag::MeasureAsClient(&meter, session.SharedClient(), std::move(topics),
+                                                      std::move(measured), timeout));
     result.status = existing.status;
     result.status.Update(FindUnreadBounds(*result.snapshot));
     return session.env().clock.Now() < deadline ? result.status : OkStatus();

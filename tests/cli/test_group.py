@@ -49,7 +49,7 @@ def offsets(cluster, group, topic):
 
 
 def listed(dohle, group):
-    return next(line.split()[1:] for line in dohle("group", "list").splitlines() if line.split()[0] == group)
+    return next(line.split()[1:5] for line in dohle("group", "list").splitlines() if line.split()[0] == group)
 
 
 def lags(description):
@@ -188,6 +188,14 @@ def test_the_tool_and_the_metrics_agree_before_the_first_commit(tmp_path):
         sums = by_labels(scrape(f"127.0.0.1:{port}"), "kafka_consumergroup_lag_sum", "consumergroup")
         equal({("g",): shown}, sums, "the lag in the metrics")
         check(shown >= 7, f"the lag is {shown}")
+
+
+def test_a_watch_finds_a_verdict_with_any_broker(dohle, group):
+    watch = dohle.start("group", "describe", group, "--watch", "--interval", "1s", "-o", "json")
+    first = json.loads(watch.next_line(60))
+    equal(None, first["verdict"], "the verdict on a new group")
+    contains(first["explanation"], "no verdict", "the explanation")
+    watch.wait_for(lambda lines: lines and json.loads(lines[-1])["verdict"] == "Stopped", "the verdict", 120)
 
 
 def test_the_lag_leaves_out_open_transactions_and_markers(dohle, client, new_topic, unique):

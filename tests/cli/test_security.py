@@ -224,3 +224,19 @@ def test_a_quota_belongs_to_exactly_one_entity(cluster, dohle):
     dohle("quota", "delete", "--user", "alice", "--default-client-id", "--yes")
     dohle("quota", "delete", "--ip", "127.0.0.9", "--yes")
     equal({}, stored(), "the remaining quotas")
+
+
+@pytest.mark.parametrize("kind", ["dohle"])
+def test_a_verdict_needs_access_to_all_topics_of_the_group(secured, tmp_path):
+    cluster, dohle, port = secured
+    for topic in ("open", "secret"):
+        cluster.create_topic(topic, 1, 3)
+    dohle("acl", "create", "--principal", "User:bob", "--consumer", "--topic", "open", "--group", "*")
+    dohle("group", "reset", "plain", "--topic", "open", "--to", "end", "--yes")
+    dohle("group", "reset", "mixed", "--topic", "open", "--topic", "secret", "--to", "end", "--yes")
+
+    def verdicts(tool):
+        return [tool.json("group", "describe", group)["verdict"] for group in ("plain", "mixed")]
+
+    eventually(lambda: verdicts(dohle) == ["Stopped"] * 2, "both groups have a verdict", 120, 1)
+    equal(["Stopped", None], verdicts(tool_of("bob", port, tmp_path)), "the verdicts that bob sees")

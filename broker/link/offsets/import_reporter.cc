@@ -91,12 +91,12 @@ env::Task<GroupTopics> ImportReporter::FindCaughtUp(const ImportRound& round) {
     if (!consuming.topics.empty()) groups.push_back(std::move(consuming));
   }
   if (groups.empty()) co_return caught_up;
-  const std::shared_ptr<const kafka::lag::LagSnapshot> snapshot = co_await kafka::lag::MeasureAsClient(
+  const kafka::lag::ClusterLag measured = co_await kafka::lag::MeasureAsClient(
       &lag_meter_, client_, std::move(topics), std::move(groups), kSourceLagTimeout);
   const auto has_no_lag = [](const kafka::lag::PartitionLag& lag) {
     return kafka::lag::CurrentRecords(lag) == 0;
   };
-  for (const kafka::lag::TopicLag& lag : snapshot->lags) {
+  for (const kafka::lag::TopicLag& lag : measured.snapshot->lags) {
     if (std::ranges::all_of(lag.partitions, has_no_lag)) caught_up.emplace(lag.group, lag.topic);
   }
   co_return caught_up;

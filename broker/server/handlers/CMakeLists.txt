@@ -2,7 +2,8 @@
 dohle_library(broker_handlers
   SRCS fetch.cc find_coordinator.cc group_apis.cc log_offset_apis.cc metadata.cc metadata_lookup.cc participant_apis.cc
        produce.cc produce_validator.cc producer_apis.cc share_fetch.cc share_state_apis.cc transaction_apis.cc
-  DEPS broker_api broker_participant broker_dynamic_config broker_share_coordinator broker_share_fetch broker_tls regex)
+  DEPS broker_api broker_participant broker_dynamic_config broker_share_coordinator broker_share_fetch broker_tls
+       kafka_lag regex)
 
 # These APIs are rare, so their handlers are optimised for size.
 dohle_library(broker_admin_handlers PROFILE broker_compact

@@ -12,6 +12,7 @@
 #include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/growth_announcement.h"
+#include "lib/kafka/lag/verdict_codec.h"
 #include "lib/kafka/messages/consumer_group_describe_request.h"
 #include "lib/kafka/messages/consumer_group_describe_response.h"
 #include "lib/kafka/messages/consumer_group_heartbeat_request.h"
@@ -155,6 +156,19 @@ bool SetLagPositions(const kafka::lag::LagSnapshot& lag, const coordinator::Topi
   return true;
 }
 
+// Adds the verdict on each group that has been served. A verdict reveals the rates of all topics of its group.
+void AddLagVerdicts(const kafka::lag::LagSnapshot& lag, const coordinator::TopicFilter& may_describe,
+                    kafka::OffsetFetchResponse& response) {
+  response.lag_verdicts.emplace();
+  for (const auto& group : response.groups) {
+    const kafka::lag::GroupSize* measured = lag.FindGroup(group.group_id.view());
+    if (group.error_code != 0 || measured == nullptr) continue;
+    const auto topics = std::ranges::equal_range(lag.lags, measured->group, {}, &kafka::lag::TopicLag::group);
+    if (!may_describe || std::ranges::all_of(topics, std::cref(may_describe), &kafka::lag::TopicLag::topic))
+      response.lag_verdicts->push_back(kafka::lag::EncodeVerdict(measured->group, measured->verdict));
+  }
+}
+
 // Serves OffsetFetch (key 9), which returns the committed offsets of groups.
 env::Task<kafka::OffsetFetchResponse> HandleOffsetFetch(RequestContext& context,
                                                         const kafka::OffsetFetchRequest& request,
@@ -169,10 +183,13 @@ env::Task<kafka::OffsetFetchResponse> HandleOffsetFetch(RequestContext& context,
   kafka::OffsetFetchResponse response = co_await groups.offsets().Fetch(
       request, context.api_version, may_describe_group, may_describe, may_hold);
   const auto is_served = [](const auto& group) { return group.error_code == 0; };
-  if (!request.lag_positions || std::ranges::none_of(response.groups, is_served)) co_return response;
+  const bool asks_for_lag = request.lag_positions || request.lag_verdicts;
+  if (!asks_for_lag || std::ranges::none_of(response.groups, is_served)) co_return response;
   context.AllowNext();
   const std::shared_ptr<const kafka::lag::LagSnapshot> lag = co_await measure();
-  if (lag != nullptr && !SetLagPositions(*lag, may_describe, charge, charged, response)) response = {};
+  if (lag == nullptr) co_return response;
+  if (request.lag_verdicts) AddLagVerdicts(*lag, may_describe, response);
+  if (request.lag_positions && !SetLagPositions(*lag, may_describe, charge, charged, response)) response = {};
   co_return response;
 }
 

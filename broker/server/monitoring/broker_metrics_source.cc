@@ -441,6 +441,28 @@ env::Task<GroupLagMonitor::Snapshot> BrokerMetricsSource::MeasureLag() {
   co_return groups.lag;
 }
 
+void BrokerMetricsSource::StartWatchingLag() {
+  DOHLE_CHECK(watch_ended_ == nullptr);
+  watch_ended_ = std::make_shared<env::OneShot<bool>>();
+  env::Spawn(*env_.executors.front(), WatchLag());
+}
+
+env::Task<void> BrokerMetricsSource::WatchLag() {
+  while (!co_await stop_.SleepFor(lag_monitor_.TimeUntilDue())) {
+    if (lag_monitor_.TimeUntilDue() == absl::ZeroDuration()) co_await MeasureLag();
+  }
+  watch_ended_->Set(true);
+}
+
+void BrokerMetricsSource::Stop() {
+  stop_.Stop();
+  lag_monitor_.Stop();
+}
+
+env::Task<void> BrokerMetricsSource::Join() {
+  if (watch_ended_ != nullptr) co_await watch_ended_->WaitForever();
+}
+
 env::Task<std::string> BrokerMetricsSource::ScrapeForOperator(metrics::Registry& registry) {
   const metadata::ImagePtr image = components_.metadata_log.cache().Current();
   const auto partitions = co_await SamplePartitions(components_.partitions, env_.blocking_pool);

@@ -18,6 +18,7 @@
 #include "lib/base/ids.h"
 #include "lib/base/metrics.h"
 #include "lib/env/clock.h"
+#include "lib/env/stop_signal.h"
 
 namespace dohle::controller {
 class Controller;
@@ -80,10 +81,16 @@ class BrokerMetricsSource {
   // Returns the lag that a scrape would report. Any executor may call it at any time.
   env::Task<GroupLagMonitor::Snapshot> MeasureLag();
 
-  // Closes the connections that measure lag. Must be called on the environment's first executor.
-  void Stop() { lag_monitor_.Stop(); }
+  // Measures the lag every few seconds in which nothing else has measured it, because the verdict on a group needs a
+  // history. It may be called once.
+  void StartWatchingLag();
+  // Ends those measurements, and permanently closes the connections that measure lag. Join() waits for the measurement
+  // in progress. Both must be called on the environment's first executor.
+  void Stop();
+  env::Task<void> Join();
 
  private:
+  env::Task<void> WatchLag();
   env::Task<std::string> ScrapeAll(metrics::Registry& registry);
   env::Task<std::string> ScrapeForOperator(metrics::Registry& registry);
   // `image_before` is the metadata at the start of the scrape.
@@ -102,6 +109,8 @@ class BrokerMetricsSource {
   GroupLagMonitor lag_monitor_;
   BusyTime busy_time_;
   std::atomic<bool> has_start_offsets_{false};  // True if a group lacked a commit at the previous scrape.
+  env::StopSignal stop_;
+  std::shared_ptr<env::OneShot<bool>> watch_ended_;  // It is null before StartWatchingLag().
 
   // The values at the previous scrape, from which the idle ratio and the metadata append rate are computed.
   env::MonotonicTime idle_since_;

@@ -302,6 +302,17 @@ TEST_F(BrokerMetricsSourceTest, OperatorViewMeasuresLagOnlyWhileAGroupLacksAComm
   EXPECT_EQ(page_.find("dohle_consumergroup_start_offset"), std::string::npos);
 }
 
+TEST(GroupLagMonitorTest, StoppedOrVeryLargeGroupsAreMeasuredLessOften) {
+  kafka::lag::LagSnapshot lag;
+  EXPECT_EQ(PauseAfterMeasurement(lag), absl::Seconds(5));
+  lag.groups.push_back({.group = "a", .verdict = {.verdict = kafka::lag::Verdict::kStopped}});
+  EXPECT_EQ(PauseAfterMeasurement(lag), absl::Seconds(15));
+  lag.groups.push_back({.group = "b"});
+  EXPECT_EQ(PauseAfterMeasurement(lag), absl::Seconds(5));
+  lag.lags.push_back({"b", "t", std::vector<kafka::lag::PartitionLag>(200'000)});
+  EXPECT_EQ(PauseAfterMeasurement(lag), absl::Seconds(10));
+}
+
 TEST_F(BrokerMetricsSourceTest, ReportsControllerQuorumAndServerMetrics) {
   waiting_.produces = 3;
   Scrape();

@@ -1,5 +1,6 @@
 #include "broker/server/monitoring/group_lag_monitor.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -24,6 +25,10 @@ constexpr absl::Duration kLagMeasurementTimeout = absl::Milliseconds(500);
 constexpr absl::Duration kLagRequestTimeout = absl::Seconds(5);
 constexpr absl::Duration kLagReconnectPause = absl::Seconds(1);
 constexpr size_t kBoundsBetweenYields = 256;
+// Consumers commit every five seconds by default, so more frequent measurements would add nothing to a verdict.
+constexpr absl::Duration kMinLagPause = absl::Seconds(5);
+constexpr absl::Duration kMaxLagPause = absl::Seconds(15);
+constexpr absl::Duration kLagPausePerPartition = absl::Microseconds(50);
 
 std::vector<kafka::lag::TopicLeaders> ConsumedTopics(const metadata::MetadataImage& image,
                                                      const std::vector<kafka::lag::ConsumerGroup>& groups) {
@@ -61,6 +66,17 @@ std::vector<std::optional<kafka::lag::FetchedBatches>> ReadFetched(
 }
 
 }  // namespace
+
+absl::Duration PauseAfterMeasurement(const kafka::lag::LagSnapshot& lag) {
+  const auto is_stopped = [](const kafka::lag::GroupSize& group) {
+    return group.verdict.verdict == kafka::lag::Verdict::kStopped;
+  };
+  // A measurement without groups sends no request, so the first group may be noticed early.
+  if (!lag.groups.empty() && std::ranges::all_of(lag.groups, is_stopped)) return kMaxLagPause;
+  int64_t partitions = 0;
+  for (const kafka::lag::TopicLag& topic : lag.lags) partitions += std::ssize(topic.partitions);
+  return std::clamp(partitions * kLagPausePerPartition, kMinLagPause, kMaxLagPause);
+}
 
 // Reads this broker's partitions directly, because its advertised address may not be reachable from itself.
 class GroupLagMonitor::Reader : public kafka::lag::LogReader {
@@ -229,7 +245,10 @@ GroupLagMonitor::GroupLagMonitor(env::Env& env, const BrokerConfig& config,
                                  const metadata::MetadataCache& metadata,
                                  const replica::PartitionRegistry& partitions,
                                  share::SharePersister* share_persister)
-    : env_(env), reader_(std::make_shared<Reader>(env, config, metadata, partitions)), meter_(env.clock) {
+    : env_(env),
+      reader_(std::make_shared<Reader>(env, config, metadata, partitions)),
+      meter_(env.clock),
+      due_(env.clock.Now() + kMinLagPause) {
   if (share_persister != nullptr) share_progress_.emplace(*share_persister);
 }
 
@@ -250,8 +269,13 @@ env::Task<GroupLagMonitor::Snapshot> GroupLagMonitor::MeasureOnFirstExecutor(
   const Snapshot lag =
       co_await meter_.Measure(reader_, std::move(topics), std::move(groups), kLagMeasurementTimeout);
   measuring_ = false;
+  due_ = env_.clock.Now() + PauseAfterMeasurement(*lag);
   for (const auto& waiter : std::exchange(waiters_, {})) waiter->Set(lag);
   co_return lag;
+}
+
+absl::Duration GroupLagMonitor::TimeUntilDue() const {
+  return std::max(due_ - env_.clock.Now(), absl::ZeroDuration());
 }
 
 env::Task<std::vector<std::optional<int64_t>>> GroupLagMonitor::ReadEndOffsets(

@@ -21,6 +21,10 @@
 
 namespace dohle::server {
 
+// Returns the longest pause after the measurement `lag` with which the verdicts stay current. The pause is longer if all
+// groups are stopped, or if the measurement is expensive. The function is pure.
+absl::Duration PauseAfterMeasurement(const kafka::lag::LagSnapshot& lag);
+
 class GroupLagMonitor {
  public:
   using Snapshot = std::shared_ptr<const kafka::lag::LagSnapshot>;
@@ -35,6 +39,10 @@ class GroupLagMonitor {
   // uses their last known values. Any executor may call it. During a measurement, it returns that
   // measurement's result, so that clients cannot multiply the work or delay a scrape.
   env::Task<Snapshot> Measure(metadata::ImagePtr image, std::vector<kafka::lag::ConsumerGroup> groups);
+
+  // Returns the time until the pause after the latest measurement ends, or zero if it has ended. Must be called on the
+  // environment's first executor.
+  absl::Duration TimeUntilDue() const;
 
   // Returns the high watermark of each of the distinct `partitions`, or nullopt if its leader cannot be asked. Any
   // executor may call it at any time.
@@ -57,6 +65,7 @@ class GroupLagMonitor {
   std::optional<ShareProgressReader> share_progress_;
   kafka::lag::LagMeter meter_;
   bool measuring_ = false;
+  env::MonotonicTime due_;
   std::vector<std::shared_ptr<env::OneShot<Snapshot>>> waiters_;  // They wait for the current measurement.
 };
 

@@ -25,6 +25,12 @@ constexpr LagFamily kLagFamilies[] = {
      "The number of members of the group that have no partition and wait for none."},
     {LagSeries::kGroupInfo, "dohle_consumergroup_info",
      "1 for each group. The type is classic, consumer, share or streams."},
+    {LagSeries::kVerdict, "dohle_consumergroup_verdict",
+     "1 for each group. The labels hold its verdict, and its bottleneck if it falls behind."},
+    {LagSeries::kConsumersNeeded, "dohle_consumergroup_consumers_needed",
+     "The number of consumers with which the group would keep up. It is never more than can help."},
+    {LagSeries::kCatchUpSeconds, "dohle_consumergroup_catch_up_seconds",
+     "The time until the group has read its backlog. It is infinite if the backlog does not shrink."},
     {LagSeries::kStalePartitions, "dohle_consumergroup_stale_partitions",
      "The number of partitions whose lag is unknown, a lower bound, or from an earlier measurement."},
     {LagSeries::kBeyondEnd, "dohle_consumergroup_partitions_beyond_end",
@@ -101,6 +107,41 @@ std::optional<double> TopicValue(const TopicLag& lag, LagSeries series) {
   return sum;
 }
 
+double CatchUpSeconds(const GroupVerdict& verdict) {
+  if (verdict.verdict == Verdict::kKeepsUp) return 0;
+  if (verdict.verdict == Verdict::kUnknown || verdict.verdict == Verdict::kCatchesUp)
+    return ValueOrNan(verdict.catch_up_seconds);
+  return std::numeric_limits<double>::infinity();
+}
+
+// Appends the labels that `series` has after "consumergroup". Returns nothing if it is not a series of whole groups.
+std::optional<double> GroupValue(const GroupSize& group, LagSeries series, SampleLabels& labels) {
+  switch (series) {
+    case LagSeries::kMembers:
+      return group.members;
+    case LagSeries::kIdleMembers:
+      return group.idle_members;
+    case LagSeries::kGroupInfo:
+      labels.emplace_back("type", GroupTypeName(group.type));
+      return 1;
+    case LagSeries::kVerdict:
+      labels.emplace_back("verdict", VerdictName(group.verdict.verdict));
+      labels.emplace_back("bottleneck", BottleneckName(group.verdict.bottleneck));
+      return 1;
+    case LagSeries::kConsumersNeeded:
+      return ValueOrNan(group.verdict.consumers_needed);
+    case LagSeries::kCatchUpSeconds:
+      return CatchUpSeconds(group.verdict);
+    default:
+      return std::nullopt;
+  }
+}
+
+bool DescribesWholeGroups(LagSeries series) {
+  SampleLabels ignored;
+  return GroupValue({}, series, ignored).has_value();
+}
+
 }  // namespace
 
 std::span<const LagFamily> LagFamilies() { return kLagFamilies; }
@@ -109,7 +150,7 @@ void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels la
                   const SampleVisitor& visit) {
   const size_t common = labels.size();
   std::vector<ClientDemand> demands;
-  if (series == LagSeries::kMembers || series == LagSeries::kIdleMembers || series == LagSeries::kGroupInfo) {
+  if (DescribesWholeGroups(series)) {
     for (const GroupSize& group : snapshot.groups)
       demands.push_back({group.owner, SampleBytes(group.group, "")});
     const std::vector<bool> fits = FitOnPage(demands);
@@ -118,12 +159,8 @@ void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels la
       const GroupSize& group = snapshot.groups[i];
       labels.resize(common);
       labels.emplace_back("consumergroup", group.group);
-      if (series == LagSeries::kGroupInfo) {
-        labels.emplace_back("type", GroupTypeName(group.type));
-        visit(labels, 1);
-      } else {
-        visit(labels, series == LagSeries::kMembers ? group.members : group.idle_members);
-      }
+      const double value = *GroupValue(group, series, labels);
+      visit(labels, value);
     }
     return;
   }

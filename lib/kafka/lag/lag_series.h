@@ -30,6 +30,9 @@ enum class LagSeries {
   kMembers,                // The number of members, for each group.
   kIdleMembers,            // The number of members without partitions, for each group.
   kGroupInfo,              // The value 1 for each group, with the group's type as the label "type".
+  kVerdict,                // The value 1 for each group, with the labels "verdict" and "bottleneck".
+  kConsumersNeeded,        // GroupVerdict::consumers_needed, for each group.
+  kCatchUpSeconds,         // The time until the backlog has been read, for each group.
   kStalePartitions,        // The number of partitions whose lag is stale, for each group and topic.
   kBeyondEnd,  // The number of partitions whose offset is beyond the log end, for each group and topic.
   kLeftOut,    // One sample with the number of pairs of group and partition that have no series.

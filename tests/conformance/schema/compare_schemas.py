@@ -35,6 +35,8 @@ EXTENSIONS = {
     ("ListOffsetsRequest", "history_format"),
     ("ListOffsetsResponse", "history"),
     ("OffsetFetchRequest", "lag_positions"),
+    ("OffsetFetchRequest", "lag_verdicts"),
+    ("OffsetFetchResponse", "lag_verdicts"),
     ("OffsetCommitValue", "imported"),
     ("InitializeShareGroupStateRequest", "log_epoch"),
     ("ReadShareGroupStateResponse", "log_epoch"),
