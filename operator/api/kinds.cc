@@ -28,6 +28,7 @@ constexpr Column kTopicColumns[] = {{"Cluster", "string", ".spec.cluster"},
                                     kAgeColumn,
                                     {"Lag-Records", "integer", ".status.largestLag.records", true},
                                     {"Lag-Group", "string", ".status.largestLag.group", true},
+                                    {"Verdict", "string", ".status.largestLag.verdict", true},
                                     {"Topic", "string", ".status.topicName", true},
                                     kMessageColumn};
 constexpr Column kUserColumns[] = {{"Cluster", "string", ".spec.cluster"},

@@ -85,6 +85,10 @@ struct TopicLag {
   int32_t members = 0;
   int32_t idle_members = 0;     // The members that have no partition of any topic.
   std::string group_type = {};  // "Classic", "Consumer", "Share" or "Streams".
+  // These three are from kafka::lag::GroupVerdict. `bottleneck` is empty unless the group falls behind.
+  std::string verdict = {};
+  std::string bottleneck = {};
+  std::optional<int32_t> consumers_needed = std::nullopt;
 };
 
 // The failed deliveries of a topic's records to all share groups, as far as the running brokers have counted them.

@@ -245,6 +245,20 @@ void DescribeLag(FieldVisitor& v, TopicLag& lag) {
   v.Scalar({.name = "idleMembers",
             .doc = "The number of members of the group that have no partition of any topic."},
            lag.idle_members);
+  v.Scalar(
+      {.name = "verdict",
+       .doc = "The state of the group in all of its topics: `KeepsUp`, `CatchesUp`, `FallsBehind`, `Stuck`, "
+              "`Stopped` or `Unknown`. `dohle group describe` explains it."},
+      lag.verdict);
+  v.Scalar({.name = "bottleneck",
+            .doc = "The reason why the group falls behind: `Consumers`, `Partitions`, `HotPartition` or "
+                   "`Downstream`."},
+           lag.bottleneck);
+  v.Scalar(
+      {.name = "consumersNeeded",
+       .doc = "The number of consumers with which the group would keep up. It is never more than can help, "
+              "and it is absent while it is unknown."},
+      lag.consumers_needed);
 }
 
 void DescribeQueue(FieldVisitor& v, TopicQueue& queue) {
@@ -352,8 +366,8 @@ void DescribeTopicStatus(FieldVisitor& v, TopicStatus& s) {
   v.Scalar({.name = "recordsInPerSecond",
             .doc = "The records per second that producers write. It is absent while it is unknown."},
            s.records_in_per_second);
-  v.OptionalObject({.name = "largestLag", .doc = "The group that is furthest behind."}, s.largest_lag,
-                   DescribeLag);
+  v.OptionalObject({.name = "largestLag", .doc = "The group whose oldest unread record has waited longest."},
+                   s.largest_lag, DescribeLag);
   v.OptionalObject(
       {.name = "queue",
        .doc = "The failed deliveries to all share groups that consume the topic. Each broker counts "

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "lib/kafka/lag/cluster_lag.h"
 #include "operator/reconcile/topic/consumer_lag.h"
 
 namespace dohle {
@@ -40,7 +41,7 @@ void AddWithheldPartitions(const reconcile::BrokerPage& page,
   }
 }
 
-// Returns the memory of two snapshots. A single offset of a group causes a lag in every partition of its topic.
+// Returns the memory of three snapshots. A single offset of a group causes a lag in every partition of its topic.
 size_t BytesOfLags(const std::vector<kafka::lag::TopicLeaders>& topics,
                    const std::vector<kafka::lag::ConsumerGroup>& groups) {
   StringMap<size_t> partitions;
@@ -58,7 +59,7 @@ size_t BytesOfLags(const std::vector<kafka::lag::TopicLeaders>& topics,
                                                     kafka::lag::ProgressHistory::kBytesPerPartition);
     }
   }
-  return 2 * bytes;
+  return 3 * bytes;
 }
 
 }  // namespace
@@ -85,6 +86,8 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
   const bool admitted = admit(BytesOfLags(topics, groups)).ok();
   if (!admitted) groups.clear();
   std::shared_ptr<kafka::lag::LogReader> reader = std::make_shared<kafka::lag::RemoteLogReader>(client);
+  kafka::lag::ReportedVerdicts verdicts;
+  if (client != nullptr) verdicts = co_await kafka::lag::AskCoordinators(client.get(), &groups, nullptr);
   const int64_t began_ms = clock_.WallTimeMs();
   for (const auto& [host, broker] : sample->brokers) {
     // Only the coordinator knows when a group has joined.
@@ -94,8 +97,9 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
     }
     AddWithheldPartitions(*broker.page, groups);
   }
-  const auto lag =
+  auto lag =
       co_await lag_meter_.Measure(std::move(reader), std::move(topics), std::move(groups), kLeaderTimeout);
+  lag = kafka::lag::WithVerdicts(std::move(lag), verdicts);
   measured_at_ = clock_.Now();
   results_.expired = false;
   results_.lag = lag;

@@ -342,8 +342,8 @@ void Measurements::CollectKafkaSeries(runtime::MetricSink& sink) const {
 void Measurements::CollectLargestLags(runtime::MetricSink& sink) const {
   for (const bool seconds : {false, true}) {
     sink.Gauge(seconds ? "dohle_topic_largest_lag_seconds" : "dohle_topic_largest_lag_records",
-               seconds ? "The lag in seconds of the group that has the most unread records."
-                       : "The lag in records of the group that has the most unread records.");
+               seconds ? "The lag in seconds of the group whose oldest unread record has waited longest."
+                       : "The lag in records of the group whose oldest unread record has waited longest.");
     for (const Cluster* cluster : MeasuredClusters()) {
       if (!cluster->results().groups_known) continue;
       for (const auto& [topic, lag] : cluster->results().largest_lags) {

@@ -112,7 +112,7 @@ class TestNewConsumers:
 
 class TestRecreatedGroup:
     def test_lag_starts_where_the_new_group_joins(self, world):
-        """Only the operator scrapes the brokers, so they measure lag only while a group lacks a commit."""
+        """Only the operator scrapes the brokers."""
         world.up(topic("quiet", partitions=1), brokers=3)
         ledger = _clients(world)
 

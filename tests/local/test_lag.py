@@ -271,11 +271,17 @@ class Run:
     def check_largest(self, name, group, records, seconds, delay_s, what):
         """Checks the largest lag of a topic. `group` is None if the source does not name the group."""
         sums = {key[0]: lag for key, lag in self.ledger.sums().items() if key[1] == name}
-        equal(max((n for n, _ in sums.values()), default=None), records, f"{what} of {name}")
-        if sums:
-            candidates = [oldest for g, (n, oldest) in sums.items() if n == records and group in (None, g)]
-            check(candidates, f"{what} of {name} names the group {group}, but the lags are {sums}")
-            oldest = min(candidates, key=lambda t: t or 0)
+        if not sums:
+            equal(None, records, f"{what} of {name}")
+            return
+        candidates = [oldest for g, (n, oldest) in sums.items() if n == records and group in (None, g)]
+        check(
+            candidates,
+            f"{what} of {name} has {records} records of the group {group}, but the lags are {sums}",
+        )
+        # The seconds must belong to the chosen group, and no other group may have waited longer.
+        for times in (candidates, [oldest for _, oldest in sums.values()]):
+            oldest = min(filter(None, times), default=None)
             self.ledger.check_age(
                 seconds, oldest, time.time() - delay_s, time.time() + 0.5, f"{what} of {name}"
             )

@@ -18,7 +18,7 @@ StringMap<std::optional<api::TopicLag>> LargestLags(const kafka::lag::LagSnapsho
     std::optional<api::TopicLag>& known = entry->second;
     if (first || !known) continue;
     if (!candidate ||
-        std::tie(candidate->records, candidate->seconds) > std::tie(known->records, known->seconds)) {
+        std::tie(candidate->seconds, candidate->records) > std::tie(known->seconds, known->records)) {
       known = std::move(candidate);
     }
   }
@@ -36,6 +36,10 @@ StringMap<std::optional<api::TopicLag>> LargestLags(const kafka::lag::LagSnapsho
     if (size == nullptr) continue;
     lag->members = size->members;
     lag->idle_members = size->idle_members;
+    lag->verdict = kafka::lag::VerdictName(size->verdict.verdict);
+    if (size->verdict.bottleneck != kafka::lag::Bottleneck::kNone)
+      lag->bottleneck = kafka::lag::BottleneckName(size->verdict.bottleneck);
+    lag->consumers_needed = size->verdict.consumers_needed;
     // Kubernetes writes the values of an enumeration in CamelCase.
     lag->group_type = kafka::lag::GroupTypeName(size->type);
     lag->group_type[0] = absl::ascii_toupper(static_cast<unsigned char>(lag->group_type[0]));

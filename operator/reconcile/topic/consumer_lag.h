@@ -9,8 +9,8 @@
 
 namespace dohle::reconcile {
 
-// Returns, for each consumed topic, the lag of the group with the most unread records. The value is empty if
-// the lag of some partition is unknown, because a partial sum would be misleading.
+// Returns, for each consumed topic, the lag of the group that is furthest behind in seconds, and then in records. The
+// value is empty if the lag of some partition is unknown, because a partial sum would be misleading.
 //
 // A group with an offset beyond the end of a log takes precedence over all others. Its `records` are the negative
 // distance, as in Apache Kafka's tools.

@@ -20,7 +20,7 @@ kafka::lag::TopicLag GroupLagOf(std::string group, std::string topic,
 
 TEST(ConsumerLagTest, TheLargestLagIsACompleteSumOverPartitions) {
   kafka::lag::LagSnapshot snapshot;
-  snapshot.lags = {GroupLagOf("a", "orders", {50, 0}), GroupLagOf("b", "offline", {10, std::nullopt}),
+  snapshot.lags = {GroupLagOf("a", "orders", {30, 0}), GroupLagOf("b", "offline", {10, std::nullopt}),
                    GroupLagOf("b", "orders", {40, 30}), GroupLagOf("c", "orders", {0, 0})};
   snapshot.groups = {{"a", 1, 0}, {"b", 3, 1, kafka::lag::GroupType::kShare}, {"c", 0, 0}};
   const auto largest = LargestLags(snapshot);
@@ -32,6 +32,20 @@ TEST(ConsumerLagTest, TheLargestLagIsACompleteSumOverPartitions) {
   EXPECT_EQ(largest.at("orders")->records, 70);
   EXPECT_EQ(largest.at("orders")->seconds, 4);
   EXPECT_FALSE(largest.at("offline").has_value());
+}
+
+TEST(ConsumerLagTest, AStuckGroupWithFewRecordsIsNotHiddenByABusyOne) {
+  kafka::lag::LagSnapshot snapshot;
+  snapshot.lags = {GroupLagOf("busy", "orders", {100, 0}), GroupLagOf("stuck", "orders", {0, 1})};
+  snapshot.lags[1].partitions[1].seconds = 35;
+  snapshot.groups = {{"busy", 1}, {"stuck", 2}};
+  snapshot.groups[1].verdict = {
+      .verdict = kafka::lag::Verdict::kStuck, .consumers_needed = 2, .topic = "orders"};
+  const api::TopicLag largest = LargestLags(snapshot).at("orders").value();
+  EXPECT_EQ(largest.group, "stuck");
+  EXPECT_EQ(largest.verdict, "Stuck");
+  EXPECT_EQ(largest.bottleneck, "");
+  EXPECT_EQ(largest.consumers_needed, 2);
 }
 
 TEST(ConsumerLagTest, AnOffsetBeyondTheEndIsNeverHidden) {

@@ -304,6 +304,9 @@ TEST(TopicPlanTest, IgnoresSmallChangesOfMeasurements) {
   a.largest_lag = {"g", 9000, 100.0};
   b.largest_lag = {"g", 9000, 105.0};
   EXPECT_TRUE(SameStatus(a, b));
+  b.largest_lag->verdict = "Stuck";
+  EXPECT_FALSE(SameStatus(a, b)) << "a new verdict is written at once";
+  b = a;
   b.largest_lag->records = 9001;
   EXPECT_FALSE(SameStatus(a, b)) << "the lag in records is exact";
   b = a;

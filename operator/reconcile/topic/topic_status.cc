@@ -27,6 +27,15 @@ bool SameQueue(const std::optional<api::TopicQueue>& a, const std::optional<api:
          !DiffersByOverTenPercent(static_cast<double>(a->redeliveries), static_cast<double>(b->redeliveries));
 }
 
+bool SameLargestLag(const std::optional<api::TopicLag>& a, const std::optional<api::TopicLag>& b) {
+  if (!a || !b) return a.has_value() == b.has_value();
+  const auto exact_fields = [](const api::TopicLag& lag) {
+    return std::tie(lag.group, lag.records, lag.group_type, lag.members, lag.idle_members, lag.verdict,
+                    lag.bottleneck, lag.consumers_needed);
+  };
+  return exact_fields(*a) == exact_fields(*b) && !DiffersByOverTenPercent(a->seconds, b->seconds);
+}
+
 }  // namespace
 
 bool IsReady(const api::TopicStatus& status) {
@@ -72,14 +81,7 @@ bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
   };
   if (restore_stage(a) != restore_stage(b)) return false;
   if (!SameScaling(a.autoscaling, b.autoscaling)) return false;
-  if (!SameQueue(a.queue, b.queue)) return false;
-  if (a.largest_lag.has_value() != b.largest_lag.has_value()) return false;
-  return !a.largest_lag ||
-         (a.largest_lag->group == b.largest_lag->group && a.largest_lag->records == b.largest_lag->records &&
-          a.largest_lag->group_type == b.largest_lag->group_type &&
-          a.largest_lag->members == b.largest_lag->members &&
-          a.largest_lag->idle_members == b.largest_lag->idle_members &&
-          !DiffersByOverTenPercent(a.largest_lag->seconds, b.largest_lag->seconds));
+  return SameQueue(a.queue, b.queue) && SameLargestLag(a.largest_lag, b.largest_lag);
 }
 
 }  // namespace dohle::reconcile
