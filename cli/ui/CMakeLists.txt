@@ -1,7 +1,7 @@
 # The command `dohle ui`. The files in page/ and Chart.js are embedded in the program.
 set(DOHLE_PROFILE operator)
 
-set(page api.js icon.svg index.html link.js map.js operator.js page.css page.js records.js tables.js view.js)
+set(page api.js group.js icon.svg index.html link.js map.js operator.js page.css page.js records.js tables.js view.js)
 list(TRANSFORM page PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/page/)
 add_custom_command(OUTPUT page_files.cc
   COMMAND ${CMAKE_COMMAND} "-DFILES=${page};${CHART_JS}" -DOUTPUT=page_files.cc -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake

@@ -99,7 +99,21 @@ env::Task<std::string> Collector::CollectCluster() {
 env::Task<std::string> Collector::CollectLag() {
   if (!meter_) co_return std::string();
   const kafka::lag::ClusterLag lag = co_await meter_->Measure(kBrokerPatience);
+  measured_ = lag.snapshot;
   co_return LagJson(lag);
+}
+
+env::Task<std::string> Collector::Group(std::string id) {
+  const std::shared_ptr<const kafka::lag::LagSnapshot> snapshot = measured_;
+  if (snapshot == nullptr || env_.clock.Now() - lag_.began > kMaxPartAge)
+    co_return ErrorJson("The lag is unknown at the moment.");
+  const std::vector<kafka::lag::GroupLag> groups = kafka::lag::LagByGroup(*snapshot);
+  const auto lag = std::ranges::find(groups, id, [](const auto& entry) { return entry.group->group; });
+  if (lag == groups.end()) co_return ErrorJson("The last measurement of the lag has no such group.");
+  kafka::client::GroupAdmin admin(*client_);
+  std::string type(kafka::lag::GroupTypeName(lag->group->type));
+  const auto described = co_await admin.DescribeMembers(std::move(id), std::move(type));
+  co_return GroupDetailsJson(*lag, described);
 }
 
 env::Task<std::string> Collector::CollectLink() {

@@ -36,6 +36,8 @@ class Collector {
   env::Task<std::string> Snapshot();
   // Returns the result of SampleRecords(), or that of ErrorJson(). Only a few calls may be in progress.
   env::Task<std::string> Records(RecordQuery query);
+  // Returns GroupDetailsJson() for the latest measurement of the lag, or the result of ErrorJson().
+  env::Task<std::string> Group(std::string id);
 
  private:
   struct Part {
@@ -65,6 +67,7 @@ class Collector {
   std::optional<kafka::health::Observer> observer_;
   std::optional<kafka::lag::ClusterLagMeter> meter_;
   kafka::health::Observation observation_;
+  std::shared_ptr<const kafka::lag::LagSnapshot> measured_;  // It is null before the first measurement.
   Part cluster_{&Collector::CollectCluster}, lag_{&Collector::CollectLag}, link_{&Collector::CollectLink},
       operator_{&Collector::CollectOperator};
   std::string key_order_json_ = "null";

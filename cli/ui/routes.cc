@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "cli/ui/page_files.h"
 #include "lib/base/check.h"
 #include "lib/base/parse_number.h"
@@ -57,6 +58,15 @@ std::optional<RecordQuery> ParseRecordQuery(std::string_view target) {
   return query;
 }
 
+// A group's id may contain any character, so the query has it in hexadecimal.
+std::optional<std::string> ParseGroupQuery(std::string_view target) {
+  constexpr std::string_view kStart = "/api/group?name=";
+  if (!target.starts_with(kStart)) return std::nullopt;
+  const std::string hex(target.substr(kStart.size()));
+  if (hex.size() % 2 != 0 || hex.find_first_not_of("0123456789abcdef") != hex.npos) return std::nullopt;
+  return absl::HexStringToBytes(hex);
+}
+
 }  // namespace
 
 std::vector<http::HttpRoute> PageRoutes(const std::string& token, const PageData& data) {
@@ -85,6 +95,12 @@ std::vector<http::HttpRoute> PageRoutes(const std::string& token, const PageData
     return Respond({400, "the query must be topic=NAME[&partition=INDEX[&offset=OFFSET]]\n"});
   };
   routes.push_back({.path = "/api/records", .check = require_token, .request_handler = read_records});
+  const auto read_group = [group = data.group](const http::HttpRequest& request) {
+    const std::optional<std::string> id = ParseGroupQuery(request.target);
+    if (id) return RespondWithJson(group(*id));
+    return Respond({400, "the query must be name=ID, with the group's id in hexadecimal\n"});
+  };
+  routes.push_back({.path = "/api/group", .check = require_token, .request_handler = read_group});
   return routes;
 }
 

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
+#include <map>
 #include <nlohmann/json.hpp>
 
 #include "cli/core/report.h"
@@ -19,6 +21,7 @@ namespace {
 namespace health = kafka::health;
 
 constexpr size_t kShownEvents = 100;
+constexpr size_t kShownGroupPartitions = 200;
 
 const char* WordFor(health::Verdict verdict) {
   switch (verdict) {
@@ -104,6 +107,22 @@ std::string TopicJson(const health::Observation& observation, const health::Topi
                      NumberOrNull(end), NumberOrNull(bytes), partitions);
 }
 
+std::string SecondsOrNull(std::optional<double> seconds) {
+  return seconds ? fmt::format("{:.1f}", *seconds) : "null";
+}
+
+// Maps each assigned partition to a JSON array of its members that lacks the closing bracket.
+std::map<TopicPartition, std::string> MembersByPartition(const kafka::client::GroupDescription& group) {
+  std::map<TopicPartition, std::string> members;
+  for (const kafka::client::GroupMember& member : group.member_details) {
+    const std::string json = fmt::format(R"({{"id":{},"client":{},"host":{}}})", Quoted(member.id),
+                                         Quoted(member.client_id), Quoted(member.host));
+    for (const TopicPartition& partition : member.assignment)
+      AppendElement(json, members.try_emplace(partition, "[").first->second);
+  }
+  return members;
+}
+
 std::string GroupJson(const kafka::lag::GroupLag& lag) {
   std::string topics = "[", oldest = "null";
   for (const kafka::lag::TopicLag& topic : lag.topics) AppendElement(Quoted(topic.topic), topics);
@@ -111,10 +130,12 @@ std::string GroupJson(const kafka::lag::GroupLag& lag) {
     oldest = fmt::format(R"({{"topic":{},"partition":{},"offset":"{}"}})", Quoted(lag.worst_topic->topic),
                          lag.worst_partition->partition, lag.worst_partition->position);
   }
-  return fmt::format(R"({{"name":{},"members":{},"topics":{}],"records":{},"seconds":{},"oldest":{}}})",
+  const kafka::lag::GroupVerdict& verdict = lag.group->verdict;
+  return fmt::format(R"({{"name":{},"members":{},"topics":{}],"records":{},"seconds":{},"oldest":{},)"
+                     R"("verdict":"{}","summary":{}}})",
                      Quoted(lag.group->group), NumberOrNull(lag.group->members), topics,
-                     NumberOrNull(lag.records.value_or(-1)),
-                     lag.seconds ? fmt::format("{:.1f}", *lag.seconds) : std::string("null"), oldest);
+                     NumberOrNull(lag.records.value_or(-1)), SecondsOrNull(lag.seconds), oldest,
+                     kafka::lag::VerdictName(verdict.verdict), Quoted(kafka::lag::VerdictSummary(verdict)));
 }
 
 std::string EventsJson(const std::vector<k8s::Json>& events) {
@@ -171,6 +192,44 @@ std::string LagJson(const kafka::lag::ClusterLag& lag) {
   for (const kafka::lag::GroupLag& group : kafka::lag::LagByGroup(*lag.snapshot))
     AppendElement(GroupJson(group), groups);
   return fmt::format(R"({{"warning":{},"groups":{}]}})", Quoted(Message(lag.status)), groups);
+}
+
+std::string GroupDetailsJson(const kafka::lag::GroupLag& lag,
+                             const StatusOr<kafka::client::GroupDescription>& described) {
+  struct Row {
+    const std::string* topic;
+    const kafka::lag::PartitionLag* lag;
+    bool named;
+  };
+  const kafka::lag::GroupVerdict& verdict = lag.group->verdict;
+  std::vector<Row> rows;
+  for (const kafka::lag::TopicLag& topic : lag.topics) {
+    for (const kafka::lag::PartitionLag& one : topic.partitions)
+      rows.push_back(
+          {&topic.topic, &one, topic.topic == verdict.topic && one.partition == verdict.partition});
+  }
+  // Differences of a few seconds come from the commit interval, and would only make the rows change places.
+  const auto rank = [](const Row& row) {
+    return std::pair(row.named, std::floor(row.lag->seconds.value_or(0) / 30));
+  };
+  std::ranges::stable_sort(rows, std::greater(), rank);
+  const size_t total = rows.size();
+  rows.resize(std::min(total, kShownGroupPartitions));
+  auto members = MembersByPartition(described.value_or(kafka::client::GroupDescription()));
+  std::string partitions = "[";
+  for (const Row& row : rows) {
+    const std::optional<int64_t> records = kafka::lag::CurrentRecords(*row.lag);
+    const auto readers = members.try_emplace({*row.topic, PartitionIndex(row.lag->partition)}, "[").first;
+    AppendElement(
+        fmt::format(R"({{"topic":{},"partition":{},"named":{},"records":{},"seconds":{},"members":{}}})",
+                    Quoted(*row.topic), row.lag->partition, row.named, NumberOrNull(records.value_or(-1)),
+                    SecondsOrNull(records && !row.lag->stale ? row.lag->seconds : std::nullopt),
+                    described.ok() ? readers->second + ']' : "null"),
+        partitions);
+  }
+  return fmt::format(R"({{"explanation":{},"partitions":{}],"omitted":{}}})",
+                     Quoted(kafka::lag::VerdictText(lag.group->group, verdict)), partitions,
+                     total - rows.size());
 }
 
 std::string KeyOrderJson(const std::vector<k8s::Json>& topics, std::string_view cluster) {

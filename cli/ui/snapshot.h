@@ -19,8 +19,14 @@ namespace dohle::ui {
 std::string ClusterJson(const kafka::health::Observation& observation,
                         const kafka::health::Deployment& deployment);
 
-// Returns the groups with their lag, and with the position of their `oldest` unread record.
+// Returns the groups with their lag and their verdict, and with the position of their `oldest` unread record.
 std::string LagJson(const kafka::lag::ClusterLag& lag);
+
+// Returns the `explanation` of a group's verdict, and its `partitions` with their lag and their members. The partition
+// that the verdict names comes first, and the others follow with the longest lag first. Of very many partitions, the
+// last ones are only counted as `omitted`. The members are null if `described` is an error.
+std::string GroupDetailsJson(const kafka::lag::GroupLag& lag,
+                             const StatusOr<kafka::client::GroupDescription>& described);
 
 // Returns the name and status.keyOrder of each of `topics` that belongs to the Cluster `cluster` and has that field.
 std::string KeyOrderJson(const std::vector<k8s::Json>& topics, std::string_view cluster);

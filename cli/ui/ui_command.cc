@@ -52,7 +52,8 @@ Status ServePage(const Invocation& invocation, Session& session) {
   const std::string token = absl::BytesToHexString(kafka::SecureRandomBytes(kPageTokenBytes));
   const std::vector<http::HttpRoute> routes =
       ui::PageRoutes(token, {[&] { return collector.Snapshot(); },
-                             [&](ui::RecordQuery query) { return collector.Records(std::move(query)); }});
+                             [&](ui::RecordQuery query) { return collector.Records(std::move(query)); },
+                             [&](std::string id) { return collector.Group(std::move(id)); }});
   // The program has a single executor, so the handlers run on that of the collector.
   DOHLE_CHECK(env.executors.size() == 1);
   auto server = http::HttpServer::Listen(env, {"127.0.0.1", static_cast<uint16_t>(port)}, routes);

@@ -36,7 +36,7 @@ TEST(PageRoutesTest, DataNeedsTheTokenAndEveryRouteNeedsALoopbackName) {
     for (const char* wrong : {"", "Bearer ", "Bearer secre", "Bearer secrets", "Bearer Secret", "secret"})
       EXPECT_EQ(admits("localhost", wrong), !has_data) << route.path << " with " << wrong;
   }
-  EXPECT_EQ(data_routes, 2);
+  EXPECT_EQ(data_routes, 3);
 }
 
 TEST(PageRoutesTest, NoScriptOfThePageTurnsTextIntoMarkup) {
@@ -88,8 +88,27 @@ TEST_F(PageSnapshotTest, KeepsHostileNamesInsideTheirStrings) {
   EXPECT_EQ(JsonAt(LagJson({snapshot, OkStatus()}), "groups"),
             R"([{"members":0,"name":"\"],\\\n)"
             "\uFFFD"
-            R"([","oldest":null,"records":null,"seconds":null,"topics":[]},)"
-            R"({"members":2,"name":"b","oldest":null,"records":null,"seconds":null,"topics":[]}])");
+            R"([","oldest":null,"records":null,"seconds":null,"summary":"unknown","topics":[],)"
+            R"("verdict":"Unknown"},)"
+            R"({"members":2,"name":"b","oldest":null,"records":null,"seconds":null,"summary":"unknown",)"
+            R"("topics":[],"verdict":"Unknown"}])");
+}
+
+TEST_F(PageSnapshotTest, ShowsTheStuckPartitionFirstWithItsMember) {
+  kafka::lag::LagSnapshot snapshot;
+  snapshot.groups.push_back({.group = "g", .members = 1});
+  snapshot.groups[0].verdict = {.verdict = kafka::lag::Verdict::kStuck, .topic = "t", .partition = 1};
+  snapshot.lags.push_back({"g", "t", {{.partition = 0, .records = 900, .seconds = 90}, {.partition = 1}}});
+  kafka::client::GroupDescription described;
+  described.member_details.push_back(
+      {.id = "m", .client_id = "app", .host = "/h", .assignment = {{"t", PartitionIndex(1)}}});
+  const kafka::lag::GroupLag lag = kafka::lag::LagByGroup(snapshot).at(0);
+  EXPECT_EQ(
+      JsonAt(GroupDetailsJson(lag, described), "partitions"),
+      R"([{"members":[{"client":"app","host":"/h","id":"m"}],"named":true,"partition":1,"records":null,)"
+      R"("seconds":null,"topic":"t"},)"
+      R"({"members":[],"named":false,"partition":0,"records":900,"seconds":90.0,"topic":"t"}])");
+  EXPECT_THAT(GroupDetailsJson(lag, absl::UnavailableError("")), HasSubstr(R"("members":null)"));
 }
 
 TEST_F(PageSnapshotTest, OmitsTheSpecAndAStalePlan) {

@@ -109,6 +109,7 @@ def test_reading_records_changes_nothing(cluster, dohle, new_topic, unique):
     contains(page.records(topic=missing)["error"], "no such topic", "the error")
     contains(page.records(topic=topic, partition=0, offset=99)["notes"][0], "OFFSET_OUT_OF_RANGE", "the note")
     equal(400, page.request(f"/api/records?topic={topic}&offset=-1").status, "the status for a bad query")
+    equal(400, page.request("/api/group?name=xy").status, "the status for a bad name")
 
     check(missing not in dohle("topic", "list"), "the page has created a topic")
     equal(1, cluster.state.committed_offset(group, topic, 0), "the committed offset")
@@ -140,6 +141,8 @@ def test_the_browser_shows_hostile_input_as_text_and_a_lost_cluster_as_unknown(t
         }""")
         browser.click("#groups tbody tr")
         browser.wait_for_text("#records", "(binary) ff 00 22 7d 5d")
+        browser.wait_for_text("#group", "hostile-0")
+        contains(browser.text("#group"), MARKUP, "the explanation")
         browser.click("#records-close")
         browser.click("#topics tbody tr", "hostile")
         browser.wait_for_text("#records", MARKUP)

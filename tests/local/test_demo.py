@@ -171,7 +171,7 @@ def test_the_page_shows_the_work_of_the_operator(demo):
             "#map .joined": "a new broker",
             "#map .arrow": "a moving replica",
             "#plan li": "a step of the plan",
-            "#groups tr.degraded": "a group that lags",
+            "#groups tr:is(.degraded, .hue0)": "a group that falls behind or catches up",
         }.items():
             eventually(lambda: browser.count(selector), f"the page shows {what}", 2 * LONG, 0.5)
         equal(4, browser.count("#map .broker"), "the brokers on the map")

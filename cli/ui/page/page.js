@@ -1,6 +1,7 @@
 // Polls the snapshot, and shows it. The server judges the health and the lag. A part of the snapshot that is
 // missing is shown as unknown, and never with its earlier values.
 import { get } from "./api.js";
+import { updateGroup } from "./group.js";
 import { showLink } from "./link.js";
 import { drawMap, showMap } from "./map.js";
 import { showOperator } from "./operator.js";
@@ -63,6 +64,7 @@ function show(snapshot, failure) {
   }
   topics.observe(cluster?.reachable ? cluster.topics : null, snapshot?.cluster?.time);
   groups.observe(lag?.groups, snapshot?.lag?.time, lag?.warning);
+  updateGroup(lag?.groups);
   showHealth(cluster, failure);
   showFigures(cluster, lag);
   showOperator(operator);

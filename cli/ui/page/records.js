@@ -80,6 +80,7 @@ function openDialog(title, withPartition, action) {
   fill($("records-title"), title);
   Object.assign($("records-partition"), { hidden: !withPartition, value: "" });
   $("records-reload").hidden = !withPartition;
+  $("group").hidden = withPartition;
   $("records").showModal();
   ++requests;
   reload = action;
@@ -93,8 +94,9 @@ export function showNewestRecords(topic) {
   });
 }
 
+// Shows the record below the details of the group, which group.js fills in.
 export function showOldestUnread({ name, oldest, records }) {
-  openDialog(`The oldest unread record of ${name}`, false, () => {
+  openDialog(`The group ${name}`, false, () => {
     if (oldest) return load(oldest, `The group has not committed this record of the topic ${oldest.topic} yet.`);
     const text = records === 0 ? "The group has read all records." : "The group's position is unknown.";
     fill($("records-list"), element("p", "empty", text));

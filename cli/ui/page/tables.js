@@ -1,8 +1,9 @@
 // Shows the topics and the groups, with charts of the minutes for which the page has been open.
-import { showNewestRecords, showOldestUnread } from "./records.js";
-import { $, UNKNOWN, counted, duration, element, number, size, update } from "./view.js";
+import { showGroup, toneOf, verdictChip } from "./group.js";
+import { showNewestRecords } from "./records.js";
+import { $, counted, duration, element, number, size, update } from "./view.js";
 
-const HISTORY_MS = 300_000, MIN_CHART_MS = 60_000, RATE_MS = 8_000, BEHIND_SECONDS = 30;
+const HISTORY_MS = 300_000, MIN_CHART_MS = 60_000, RATE_MS = 8_000, MIN_CHART_LAG_SECONDS = 30;
 // A longer pause between two samples is a gap in the chart.
 const MAX_PAUSE_MS = 30_000;
 const PAGE_ROWS = 10;
@@ -122,16 +123,15 @@ export const topics = new Table($("topics"), {
 export const groups = new Table($("groups"), {
   plural: "groups",
   order: "the longest lag first",
-  trends: () => [new Trend(number, 2000), new Trend(duration, BEHIND_SECONDS)],
+  trends: () => [new Trend(number, 2000), new Trend(duration, MIN_CHART_LAG_SECONDS)],
   rank: (sample) => sample.seconds ?? -1,
   sample: ({ records, seconds }) => ({ records, seconds }),
   show(group, { node, name, note, trends }) {
-    const unknown = group.records == null || group.seconds == null;
-    const behind = group.seconds >= BEHIND_SECONDS;
-    node.className = unknown ? UNKNOWN : behind ? "degraded" : "healthy";
-    node.onclick = () => showOldestUnread(group);
-    name.title = "Shows the oldest unread record.";
-    update(note, [counted(group.members, "member"), group.topics.slice(0, 5).join(", ")].filter(Boolean).join(" · "));
+    node.className = toneOf(group);
+    node.onclick = () => showGroup(group);
+    name.title = "Shows the verdict, the partitions and the oldest unread record.";
+    const facts = [counted(group.members, "member"), group.topics.slice(0, 5).join(", ")];
+    update(note, verdictChip(group), facts.filter(Boolean).join(" · "));
     trends[0].show(group.samples, "records");
     trends[1].show(group.samples, "seconds");
   },
