@@ -129,6 +129,7 @@ nav:
       - runbooks/DohleOperatorAbsent.md
       - runbooks/DohleOperatorNotLeading.md
       - runbooks/DohlePlanStuck.md
+      - runbooks/DohleAutoscalerAtLimit.md
       - runbooks/DohleReconciliationsFail.md
       - runbooks/DohleRecordsLost.md
       - runbooks/DohleStorageRefuses.md

@@ -320,7 +320,9 @@ tests:
     interval: 1m
     input_series:
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="g", topic="t", partition="0"}', values: "400+60x9 stale NaN 60 120 5"}
-      - {series: 'kafka_consumergroup_current_offset{namespace="n", dohle_cluster="c", consumergroup="g", topic="t", partition="0"}', values: "7x9 stale 7 7 7 90"}
+      - {series: 'dohle_consumergroup_verdict{namespace="n", dohle_cluster="c", consumergroup="g", verdict="Stuck", bottleneck="None"}', values: "1x9 stale _ 1 1 stale"}
+      - {series: 'dohle_consumergroup_verdict{namespace="n", dohle_cluster="c", consumergroup="g", verdict="Unknown", bottleneck="None"}', values: "_x11 1 stale"}
+      - {series: 'dohle_consumergroup_verdict{namespace="n", dohle_cluster="c", consumergroup="g", verdict="KeepsUp", bottleneck="None"}', values: "_x14 1"}
     promql_expr_test:
       - expr: ALERTS{alertname="DohleConsumerLag"}
         eval_time: 13m
@@ -500,6 +502,36 @@ tests:
         eval_time: 40m
         exp_samples:
           - {labels: 'ALERTS{alertname="DohlePlanStuck", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c"}', value: 1}
+  - name: DohleAutoscalerAtLimit names the real need, and ignores other decisions
+    interval: 1m
+    input_series:
+      - {series: 'dohle_cluster_autoscaler_decision{namespace="n", dohle_cluster="c", reason="AtMaxBrokers"}', values: "1x7 stale"}
+      - {series: 'dohle_cluster_autoscaler_wanted_brokers{namespace="n", dohle_cluster="c"}', values: "12x10"}
+      - {series: 'dohle_topic_autoscaler_decision{namespace="n", dohle_cluster="c", topic="t", reason="MaxPartitions"}', values: "1x2 stale"}
+      - {series: 'dohle_topic_autoscaler_decision{namespace="n", dohle_cluster="c", topic="t", reason="ClusterIsFull"}', values: "_x3 1x4 stale"}
+      - {series: 'dohle_topic_autoscaler_wanted_partitions{namespace="n", dohle_cluster="c", topic="t"}', values: "96x10"}
+      - {series: 'dohle_topic_autoscaler_decision{namespace="n", dohle_cluster="c", topic="served", reason="WithinTarget"}', values: "1x10"}
+      - {series: 'dohle_topic_autoscaler_wanted_partitions{namespace="n", dohle_cluster="c", topic="served"}', values: "6x10"}
+    promql_expr_test:
+      - expr: ALERTS{alertname="DohleAutoscalerAtLimit", topic=""}
+        eval_time: 6m
+        exp_samples: [{labels: 'ALERTS{alertname="DohleAutoscalerAtLimit", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c"}', value: 1}]
+    alert_rule_test:
+      - {alertname: DohleAutoscalerAtLimit, eval_time: 4m}
+      - alertname: DohleAutoscalerAtLimit
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: "n", dohle_cluster: c}
+            exp_annotations:
+              summary: The load of cluster n/c needs 12 brokers, but a limit prevents that.
+              description: The field status.autoscaling of the Cluster names the limit. Raise it, or reduce the load.
+              runbook: docs/runbooks/DohleAutoscalerAtLimit.md
+          - exp_labels: {severity: warning, namespace: "n", dohle_cluster: c, topic: t}
+            exp_annotations:
+              summary: The load of cluster n/c needs 96 partitions in topic t, but a limit prevents that.
+              description: The field status.autoscaling of the Topic names the limit. Raise it, or reduce the load.
+              runbook: docs/runbooks/DohleAutoscalerAtLimit.md
+      - {alertname: DohleAutoscalerAtLimit, eval_time: 9m}
   - name: DohleLinkProblem and DohleLinkSourceWritten
     interval: 1m
     input_series:

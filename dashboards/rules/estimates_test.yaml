@@ -3,15 +3,16 @@ rule_files: [recording.yaml, estimates.yaml]
 group_eval_order: [dohle-recording, dohle-consumer-estimates, dohle-volume-estimates]
 evaluation_interval: 1m
 tests:
-  - name: The time to catch up follows the speed at which the lag shrinks
+  - name: The time to catch up is the coordinator's estimate, in each topic with unread records
     interval: 1m
     input_series:
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="gaining", topic="t", partition="0"}', values: "1200-60x10"}
-      - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="gaining", topic="t", partition="0"}', values: "600x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "500x10"}
-      - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
-      - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="current", topic="t", partition="0"}', values: "0+5x10"}
-      - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="current", topic="t", partition="0"}', values: "4x10"}
+      - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="current", topic="t", partition="0"}', values: "0x10"}
+      - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="new", topic="t", partition="0"}', values: "500x10"}
+      - {series: 'dohle_consumergroup_catch_up_seconds{namespace="n", dohle_cluster="c", consumergroup="gaining"}', values: "1200-60x10"}
+      - {series: 'dohle_consumergroup_catch_up_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped"}', values: "_x10 Inf"}
+      - {series: 'dohle_consumergroup_catch_up_seconds{namespace="n", dohle_cluster="c", consumergroup="new"}', values: "_x10 NaN"}
     promql_expr_test:
       - expr: round(dohle_consumergroup:time_to_catch_up:seconds)
         eval_time: 10m

@@ -101,3 +101,41 @@ tests:
         exp_samples:
           - {labels: 'dohle_topic:grown:recent{namespace="n", dohle_cluster="c", topic="t", partitions="6"}', value: 1}
       - {expr: '{__name__=~".*:recent"}', eval_time: 5m}
+  # Two brokers report the group in minute 0, and none in minute 1. The new coordinator cannot judge it before
+  # minute 6, and the group is deleted in minute 7.
+  - interval: 1m
+    input_series:
+      - {series: 'dohle_group_coordinator_partitions{namespace="n", dohle_cluster="c", dohle_broker="1"}', values: "1x12"}
+      - {series: 'dohle_group_coordinator_partition_loaded{namespace="n", dohle_cluster="c", dohle_broker="1", partition="0"}', values: "1 stale 1x10"}
+      - {series: 'dohle_consumergroup_verdict{namespace="n", dohle_cluster="c", dohle_broker="0", consumergroup="g", verdict="Stuck", bottleneck="None"}', values: "1 stale"}
+      - {series: 'dohle_consumergroup_verdict{namespace="n", dohle_cluster="c", dohle_broker="1", consumergroup="g", verdict="Unknown", bottleneck="None"}', values: "1 stale 1x3 stale"}
+      - {series: 'dohle_consumergroup_verdict{namespace="n", dohle_cluster="c", dohle_broker="1", consumergroup="g", verdict="KeepsUp", bottleneck="None"}', values: "_x6 1 stale"}
+      - {series: 'dohle_consumergroup_consumers_needed{namespace="n", dohle_cluster="c", dohle_broker="0", consumergroup="g"}', values: "4 stale"}
+      - {series: 'dohle_consumergroup_consumers_needed{namespace="n", dohle_cluster="c", dohle_broker="1", consumergroup="g"}', values: "NaN stale NaN NaN NaN NaN 3 stale"}
+    promql_expr_test:
+      - expr: dohle_consumergroup:verdict:info
+        eval_time: 0m
+        exp_samples: [{labels: 'dohle_consumergroup:verdict:info{namespace="n", dohle_cluster="c", consumergroup="g", verdict="Stuck", bottleneck="None"}', value: 1}]
+      - expr: dohle_consumergroup:verdict:info
+        eval_time: 2m
+        exp_samples: [{labels: 'dohle_consumergroup:verdict:info{namespace="n", dohle_cluster="c", consumergroup="g", verdict="Stuck", bottleneck="None"}', value: 1}]
+      - expr: dohle_consumergroup:verdict:info
+        eval_time: 5m
+        exp_samples: [{labels: 'dohle_consumergroup:verdict:info{namespace="n", dohle_cluster="c", consumergroup="g", verdict="Unknown", bottleneck="None"}', value: 1}]
+      - expr: dohle_consumergroup:verdict:info
+        eval_time: 6m
+        exp_samples: [{labels: 'dohle_consumergroup:verdict:info{namespace="n", dohle_cluster="c", consumergroup="g", verdict="KeepsUp", bottleneck="None"}', value: 1}]
+      - expr: dohle_consumergroup:consumers_needed:max
+        eval_time: 0m
+        exp_samples: [{labels: 'dohle_consumergroup:consumers_needed:max{namespace="n", dohle_cluster="c", consumergroup="g"}', value: 4}]
+      - expr: dohle_consumergroup:consumers_needed:max
+        eval_time: 1m
+        exp_samples: [{labels: 'dohle_consumergroup:consumers_needed:max{namespace="n", dohle_cluster="c", consumergroup="g"}', value: 4}]
+      - expr: dohle_consumergroup:consumers_needed:max
+        eval_time: 5m
+        exp_samples: [{labels: 'dohle_consumergroup:consumers_needed:max{namespace="n", dohle_cluster="c", consumergroup="g"}', value: 4}]
+      - expr: dohle_consumergroup:consumers_needed:max
+        eval_time: 6m
+        exp_samples: [{labels: 'dohle_consumergroup:consumers_needed:max{namespace="n", dohle_cluster="c", consumergroup="g"}', value: 3}]
+      - {expr: 'dohle_consumergroup:consumers_needed:max', eval_time: 7m}
+      - {expr: 'dohle_consumergroup:verdict:info', eval_time: 7m}

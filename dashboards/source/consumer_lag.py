@@ -8,6 +8,23 @@ from .board import GROUPS, TOPICS, board
 from .panels import Column, Series, graph, stat, table
 from .queries import CLUSTER, GROUP, estimate, largest, top_values, total
 from .shared import BY_GROUP, GROUP_AND_TOPIC
+from .styles import BUSY, CRITICAL, GOOD, NEUTRAL, WARNING
+
+VERDICTS = {
+    "KeepsUp": ("Keeps up", GOOD),
+    "CatchesUp": ("Catches up", BUSY),
+    "FallsBehind": ("Falls behind", WARNING),
+    "Stuck": ("Stuck", CRITICAL),
+    "Stopped": ("Stopped", NEUTRAL),
+    "Unknown": ("Unknown", NEUTRAL),
+}
+BOTTLENECKS = {
+    "None": ("–", NEUTRAL),
+    "Consumers": ("Too few consumers", WARNING),
+    "Partitions": ("Too few partitions", WARNING),
+    "HotPartition": ("A hot partition", WARNING),
+    "Downstream": ("A shared dependency", WARNING),
+}
 
 
 def _state():
@@ -33,8 +50,7 @@ def _state():
         stat(
             "Catches up in",
             "The estimated time until all selected groups have caught up. A group that is not gaining reads "
-            "no faster than the producers write. The estimate needs about a minute to follow a change of "
-            "speed.",
+            "no faster than the producers write.",
             styles.TIME_TO_CATCH_UP,
             estimate(q.TIME_TO_CATCH_UP, GROUP, function="max"),
             width=4,
@@ -94,7 +110,7 @@ def _causes():
         f"{largest('dohle_topic_records_in_per_second', q.TOPIC, 'topic')}"
     )
     members = largest("kafka_consumergroup_members", f'{CLUSTER}, consumergroup=~"$group"', "consumergroup")
-    idle = largest("dohle_consumergroup_idle_members", f'{CLUSTER}, consumergroup=~"$group"', "consumergroup")
+    needed = largest(q.CONSUMERS_NEEDED, f'{CLUSTER}, consumergroup=~"$group"', "consumergroup")
     by = "consumergroup, topic, partition"
     return [
         "Why is a group behind?",
@@ -109,26 +125,28 @@ def _causes():
             width=12,
         ),
         graph(
-            "Members",
+            "Members and consumers needed",
             "The consumers in the groups with the largest lags. A group without members reads nothing, and "
-            "a number that keeps changing causes rebalances. The dashed lines show idle members, which have "
-            "no partition, so more consumers would not help.",
+            "a number that keeps changing causes rebalances. A group needs more consumers while its "
+            "dashed line is above its solid one.",
             styles.COUNT,
             Series(f"{members} and on (consumergroup) ({lagging})", "{{consumergroup}}"),
-            Series(f"{idle} and on (consumergroup) ({lagging})", "Idle in {{consumergroup}}", dashed=True),
+            Series(
+                f"{needed} and on (consumergroup) ({lagging})", "Needed by {{consumergroup}}", dashed=True
+            ),
             link="consumergroup",
             bridged=True,
             width=12,
         ),
         table(
             "Partitions with the largest lag",
-            "The 50 partitions with the most unread records. Lag in a single partition points to a stuck "
-            "consumer or a dominant key. Lag in all partitions means that the group is too slow.",
+            "The 50 partitions with the most unread records. Look here for the partition of a group that is "
+            "stuck or has a hot partition.",
             ["consumergroup", "topic", "partition"],
             Column(
                 "Unread records",
                 largest("kafka_consumergroup_lag", GROUP, by),
-                styles.Style("short", styles.BUSY),
+                styles.Style("short", BUSY),
                 bar=True,
             ),
             Column("Lag", largest("kafka_consumergroup_lag_seconds", GROUP, by), styles.LAG),
@@ -144,30 +162,30 @@ def _causes():
     ]
 
 
-def _kinds():
+def _verdicts():
     groups = f'{CLUSTER}, consumergroup=~"$group"'
-    kinds = largest("dohle_consumergroup_info", groups, "consumergroup, type")
+    verdicts = largest("dohle_consumergroup:verdict:info", groups, "consumergroup, verdict, bottleneck")
+    # A group's id can belong to two kinds for the moment in which its coordinator moves.
+    kinds = (
+        f"topk by (consumergroup) (1, {largest('dohle_consumergroup_info', groups, 'consumergroup, type')})"
+    )
+    rows = f"{verdicts} * on (consumergroup) group_left (type) {kinds}"
 
-    def with_kind(values):
-        return f"{kinds} * on (consumergroup) group_left {values}"
+    def column(title, metric):
+        values = largest(metric, groups, "consumergroup")
+        return Column(title, f"{rows} * on (consumergroup) group_left {values}", styles.COUNT)
 
     return [
         table(
-            "Kinds and members",
-            "The kind is classic, consumer, share or streams. Idle members have no partition. The members of "
-            "a share group share the partitions, so such a group can use more members than there are "
-            "partitions.",
-            ["consumergroup", "type"],
-            Column(
-                "Members",
-                with_kind(largest("kafka_consumergroup_members", groups, "consumergroup")),
-                styles.COUNT,
-            ),
-            Column(
-                "Idle members",
-                with_kind(largest("dohle_consumergroup_idle_members", groups, "consumergroup")),
-                styles.COUNT,
-            ),
+            "Verdicts and members",
+            "The verdict is that of `dohle group describe`. More consumers help a group that falls behind "
+            "only up to the number that it needs. A stuck group has members, but makes no progress in a "
+            "partition. Idle members have no partition.",
+            ["consumergroup", "verdict", "bottleneck", "type"],
+            column("Consumers needed", q.CONSUMERS_NEEDED),
+            column("Members", "kafka_consumergroup_members"),
+            column("Idle members", "dohle_consumergroup_idle_members"),
+            words={"verdict": VERDICTS, "bottleneck": BOTTLENECKS},
             sort_by="Members",
             limit=50,
             height=6,
@@ -240,10 +258,10 @@ def build():
         "Shows how far the selected groups are behind, and when they will catch up or lose records.",
         [GROUPS, TOPICS],
         _state(),
+        _verdicts(),
         [shared.group_table(GROUP, height=6)],
         _trend(),
         _causes(),
-        _kinds(),
         _queues(),
         _rebalances(),
     )

@@ -118,7 +118,7 @@ def group_table(where, **size):
     return table(
         "Consumer groups by lag",
         "The lag is the time since the oldest unread record arrived. The two estimates assume that "
-        "producers and consumers keep their speed of the last few minutes. Lost records were deleted before "
+        "producers and consumers keep their recent speed. Lost records were deleted before "
         "the group read them. Click a name to open that group or topic.",
         ["consumergroup", "topic"],
         Column("Lag", largest(q.LAG_SECONDS, where, by), styles.LAG),

@@ -395,6 +395,13 @@ def operator_prometheus(operator, port, bucket, tmp_path_factory):
         )
         await_live_member(started)
         load.produce(30)
+        eventually(
+            lambda: has_data(started, f'dohle_consumergroup:consumers_needed:max{{consumergroup="{GROUP}"}}'),
+            "the group has a verdict",
+            180,
+            1,
+        )
+        load.produce(30)
         started.await_scrapes(2)
         yield started
 
