@@ -7,18 +7,13 @@ metadata:
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: billing}
   minReplicas: 1
-  # Consumers beyond the number of partitions would be idle. The members of a share group have no such limit.
   maxReplicas: 6
   metrics:
     - type: External
       external:
         metric:
-          name: dohle_consumer_lag_records
+          name: dohle_consumers_needed
           selector:
-            matchLabels: {dohle_cluster: three-brokers, consumergroup: billing, topic: ledger}
-        # The Deployment gets one consumer for every 500 unread records.
-        target: {type: AverageValue, averageValue: "500"}
-  behavior:
-    # Every change rebalances the group, so remove consumers only after the lag has stayed low.
-    scaleDown:
-      stabilizationWindowSeconds: 300
+            matchLabels: {dohle_cluster: three-brokers, consumergroup: billing}
+        # The Deployment gets one Pod for each consumer that the group needs.
+        target: {type: AverageValue, averageValue: "1"}

@@ -9,6 +9,7 @@ before a block changes how it runs:
     <!-- test: stop -->         The background command gets Ctrl-C before the block runs.
 
 The README needs no comments. Its commands are repeated if it shows their output, so those must be idempotent.
+A command that ends with `&` runs until the test ends.
 
 The commands run in a copy of the few files that they need, with free ports instead of the documented ones.
 `make run` uses the programs in build/bin and does not compile them. tests/install covers the build from a
@@ -36,6 +37,16 @@ CLIENT_PORT, EXTERNAL_PORT, METRICS_PORT = "9092", "9094", "9404"
 TIMEOUT_S = 120
 # Matches the last columns of a table, which hold the throughput, the lag and the age.
 MEASUREMENTS = re.compile(r"(( +[\d.]+ \w*B/s){2} +\S+)? {2,}(\d+[smh])+$", re.MULTILINE)
+# Matches the lag of a group that catches up, and the time that it needs.
+BACKLOG = re.compile(r"[1-9]\d* +catches up in \d+ \w+$", re.MULTILINE)
+# Matches the row of a group without members that has not been observed for long enough.
+NOT_JUDGED = re.compile(r"(Empty +0 +\d+) +-$", re.MULTILINE)
+
+
+def stable_words(output):
+    """Returns the words of a command's output that do not depend on the moment at which it runs."""
+    output = NOT_JUDGED.sub(r"\1 stopped", BACKLOG.sub("catches up", output))
+    return MEASUREMENTS.sub("", output).split()
 
 
 class Checkout:
@@ -45,6 +56,7 @@ class Checkout:
         self._directory = directory
         self._ports = {port: str(free_port()) for port in (CLIENT_PORT, EXTERNAL_PORT, METRICS_PORT)}
         self._background = None
+        self._jobs = []
         for path in ("Makefile", "manifests/samples/quickstart.yaml"):
             self._create(path).write_text(self.with_free_ports((ROOT / path).read_text()))
         self._create("build/bin").symlink_to(ROOT / "build/bin")
@@ -59,14 +71,17 @@ class Checkout:
     def with_free_ports(self, text):
         return re.sub("|".join(self._ports), lambda match: self._ports[match[0]], text)
 
-    def start(self, command):
+    def _spawn(self, command, log):
         # The command gets its own process group, because a terminal sends Ctrl-C to the whole group.
-        self._background = Child(
-            ["setsid", "bash", "-c", command],
-            self._directory / "background.log",
-            self._environment,
-            self._directory,
+        return Child(
+            ["setsid", "bash", "-c", command], self._directory / log, self._environment, self._directory
         )
+
+    def start(self, command):
+        self._background = self._spawn(command, "background.log")
+
+    def start_job(self, command):
+        self._jobs.append(self._spawn(command, f"job-{len(self._jobs)}.log"))
 
     def open_links(self):
         """Opens every link that the background command has printed."""
@@ -80,17 +95,17 @@ class Checkout:
         self._background.finish(TIMEOUT_S)
 
     def close(self):
-        if self._background:
+        for child in filter(None, [*self._jobs, self._background]):
             with contextlib.suppress(ProcessLookupError):
-                os.killpg(self._background.process.pid, signal.SIGKILL)
-            self._background.kill()
+                os.killpg(child.process.pid, signal.SIGKILL)
+            child.kill()
 
     def check_output(self, command, expected):
         output = run(
             ["bash", "-o", "pipefail", "-c", command], TIMEOUT_S, env=self._environment, cwd=self._directory
         )[1]
         check(
-            MEASUREMENTS.sub("", expected).split() == MEASUREMENTS.sub("", output).split(),
+            stable_words(expected) == stable_words(output),
             f"`{command}` printed:\n{output}\nThe guide shows:\n{expected}",
         )
         return True
@@ -139,7 +154,10 @@ def test_the_three_edits_of_the_readme_work(checkout):
     checkout.await_output("build/bin/dohle get topics | grep -c True", "2")
     for _, block in BLOCK.findall(checkout.with_free_ports(README.read_text())):
         for command, expected in console_commands(block):
-            (checkout.await_output if expected else checkout.check_output)(command, expected)
+            if command.endswith("&"):
+                checkout.start_job(command.removesuffix("&"))
+            else:
+                (checkout.await_output if expected else checkout.check_output)(command, expected)
     checkout.open_links()
     checkout.stop()
 

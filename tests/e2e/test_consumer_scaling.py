@@ -1,5 +1,5 @@
-"""Tests the example that scales consumers on their lag, with the real Prometheus, prometheus-adapter and
-autoscaler.
+"""Tests the example that scales consumers on the number that their group needs, with the real Prometheus,
+prometheus-adapter and autoscaler.
 """
 
 import contextlib
@@ -16,7 +16,8 @@ from harness.scenario import equal, eventually
 INTEGRATIONS = ROOT / "manifests/integrations"
 PLACE, CLUSTER, TOPIC, GROUP = "billing", "three-brokers", "ledger", "billing"
 API = "external.metrics.k8s.io/v1beta1"
-CONSUMERS = 3
+SCALED_IN_S = 1200 + deadlines.SCALED
+CONSUMERS = 3  # The group needs at least this many for the load of PRODUCE.
 # Each consumer handles at most 20 records a second. The records are large, so that few of them fit into the
 # pipe.
 RECORD = "x" * 1000
@@ -24,6 +25,10 @@ CONSUME = (
     f"kcat -b {CLUSTER}-bootstrap:9092 -G {GROUP} -u -q -X auto.offset.reset=earliest -X "
     f"auto.commit.interval.ms=1000 -X session.timeout.ms=10000 {TOPIC} | while read -r record; do echo "
     "handled; usleep 50000; done"
+)
+PRODUCE = (
+    f"while true; do yes {RECORD} | head -n 45; sleep 1; done | "
+    f"kcat -b {CLUSTER}-bootstrap:9092 -P -t {TOPIC} -X sticky.partitioning.linger.ms=0"
 )
 
 
@@ -70,9 +75,9 @@ def _adapter(world, program, prometheus):
         adapter.kill()
 
 
-def _lag(world):
-    """Returns the lag that Kubernetes offers to the autoscaler, as a quantity."""
-    path = f"/apis/{API}/namespaces/{PLACE}/dohle_consumer_lag_records?labelSelector=consumergroup%3D{GROUP}"
+def _needed(world):
+    """Returns the number of consumers that Kubernetes offers to the autoscaler, as a quantity."""
+    path = f"/apis/{API}/namespaces/{PLACE}/dohle_consumers_needed?labelSelector=consumergroup%3D{GROUP}"
     return [item["value"] for item in json.loads(world.kubectl("get", "--raw", path)[1])["items"]]
 
 
@@ -88,7 +93,7 @@ def _working_consumers(world):
     )
 
 
-def test_consumers_scale_with_their_lag(world):
+def test_consumers_scale_with_their_need(world):
     world.name = CLUSTER
     with world.outer_network():
         program = packages.go_program(
@@ -103,9 +108,6 @@ def test_consumers_scale_with_their_lag(world):
         Target(f"{address}:9404", {"namespace": PLACE, "dohle_cluster": CLUSTER}) for address in brokers
     ]
     [autoscaler] = world.parse((INTEGRATIONS / "consumer-hpa.yaml").read_text())
-    # The test differs from the example only in its size and in its patience.
-    autoscaler["spec"]["maxReplicas"] = CONSUMERS
-    autoscaler["spec"]["behavior"]["scaleDown"]["stabilizationWindowSeconds"] = 15
     world.apply(_consumers(), autoscaler)
 
     def produce(records):
@@ -120,13 +122,16 @@ def test_consumers_scale_with_their_lag(world):
     ):
         produce(60)
         eventually(
-            lambda: _lag(world) == ["0"], "the first consumer has caught up", deadlines.POD_BACK, interval_s=1
+            lambda: _needed(world) == ["1"], "the first consumer keeps up", deadlines.POD_BACK, interval_s=1
         )
         equal(1, len(_pods(world)), "the number of consumers without lag")
 
-        produce(2400)
+        producer = client_pod()
+        producer["metadata"]["name"] = "producer"
+        producer["spec"]["containers"][0]["command"] = ["sh", "-c", PRODUCE]
+        world.apply(producer)
         eventually(
-            lambda: _working_consumers(world) == CONSUMERS,
+            lambda: _working_consumers(world) >= CONSUMERS,
             f"{CONSUMERS} consumers handle records",
             deadlines.SCALED,
             interval_s=1,
@@ -141,13 +146,15 @@ def test_consumers_scale_with_their_lag(world):
         )
         equal(
             [True],
-            [row.value > 0 for row in prometheus.query(keda_query)],
-            "whether the query for KEDA returns one positive lag",
+            [row.value > 1 for row in prometheus.query(keda_query)],
+            "whether the query for KEDA returns one number above 1",
         )
 
+        # The need falls only after ten minutes.
+        world.remove("Pod", "producer")
         eventually(
-            lambda: len(_pods(world)) == 1 and _lag(world) == ["0"],
-            "the lag is gone and one consumer is left",
-            deadlines.SCALED,
-            interval_s=1,
+            lambda: len(_pods(world)) == 1 and _needed(world) == ["1"],
+            "one consumer remains after the load has ended",
+            SCALED_IN_S,
+            interval_s=5,
         )
