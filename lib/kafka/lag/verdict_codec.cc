@@ -1,5 +1,6 @@
 #include "lib/kafka/lag/verdict_codec.h"
 
+#include <algorithm>
 #include <cmath>
 #include <optional>
 
@@ -26,6 +27,8 @@ std::optional<Number> UnlessNegative(Number value) {
 }  // namespace
 
 OffsetFetchResponse::ReportedVerdict EncodeVerdict(std::string_view group, const GroupVerdict& verdict) {
+  // The operator acts on the decoded verdict. This line stops compiling when GroupVerdict gets a further field.
+  [[maybe_unused]] const auto& [f1, f2, f3, f4, f5, f6, f7, f8, f9, f10, f11] = verdict;
   return {.group_id = Text::Copy(group),
           .verdict = Text::Copy(VerdictName(verdict.verdict)),
           .bottleneck = Text::Copy(BottleneckName(verdict.bottleneck)),
@@ -35,15 +38,23 @@ OffsetFetchResponse::ReportedVerdict EncodeVerdict(std::string_view group, const
           .catch_up_seconds = verdict.catch_up_seconds.value_or(-1),
           .consumers_needed = verdict.consumers_needed.value_or(-1),
           .topic = Text::Copy(verdict.topic),
-          .partition_index = verdict.partition};
+          .partition_index = verdict.partition,
+          .busiest_topic = Text::Copy(verdict.busiest.topic),
+          .busiest_partition_index = verdict.busiest.partition,
+          .busiest_per_second = verdict.busiest.per_second,
+          .busiest_topic_per_second = verdict.busiest.topic_per_second,
+          .has_backlog = verdict.has_backlog};
 }
 
 GroupVerdict DecodeVerdict(const OffsetFetchResponse::ReportedVerdict& reported) {
   const auto verdict = FindByName(reported.verdict.view(), VerdictName, Verdict::kStopped);
   const auto bottleneck = FindByName(reported.bottleneck.view(), BottleneckName, Bottleneck::kDownstream);
-  if (!verdict || !bottleneck || reported.topic.view().size() > kMaxReportedTopicBytes) return {};
-  for (const double figure : {reported.written_per_second, reported.read_per_second,
-                              reported.consumer_records_per_second, reported.catch_up_seconds}) {
+  if (!verdict || !bottleneck) return {};
+  if (std::max(reported.topic.view().size(), reported.busiest_topic.view().size()) > kMaxReportedTopicBytes)
+    return {};
+  for (const double figure :
+       {reported.written_per_second, reported.read_per_second, reported.consumer_records_per_second,
+        reported.catch_up_seconds, reported.busiest_per_second, reported.busiest_topic_per_second}) {
     if (std::isnan(figure) || std::abs(figure) > kMaxReportedFigure) return {};
   }
   return {.verdict = *verdict,
@@ -54,7 +65,10 @@ GroupVerdict DecodeVerdict(const OffsetFetchResponse::ReportedVerdict& reported)
           .catch_up_seconds = UnlessNegative(reported.catch_up_seconds),
           .consumers_needed = UnlessNegative(reported.consumers_needed),
           .topic = std::string(reported.topic.view()),
-          .partition = reported.partition_index};
+          .partition = reported.partition_index,
+          .busiest = {std::string(reported.busiest_topic.view()), reported.busiest_partition_index,
+                      reported.busiest_per_second, reported.busiest_topic_per_second},
+          .has_backlog = reported.has_backlog};
 }
 
 }  // namespace dohle::kafka::lag

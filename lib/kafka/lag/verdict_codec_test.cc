@@ -15,7 +15,9 @@ GroupVerdict HotVerdict() {
           .consumer_records_per_second = 100,
           .consumers_needed = 2,
           .topic = "orders",
-          .partition = 7};
+          .partition = 7,
+          .busiest = {"orders", 7, 250, 300},
+          .has_backlog = true};
 }
 
 TEST(VerdictCodecTest, AClientGetsTheVerdictOfTheCoordinator) {
@@ -23,6 +25,11 @@ TEST(VerdictCodecTest, AClientGetsTheVerdictOfTheCoordinator) {
   EXPECT_EQ(VerdictText("g", decoded), VerdictText("g", HotVerdict()));
   EXPECT_EQ(decoded.consumer_records_per_second, 100);
   EXPECT_EQ(decoded.consumers_needed, 2);
+  EXPECT_EQ(decoded.busiest.topic, "orders");
+  EXPECT_EQ(decoded.busiest.partition, 7);
+  EXPECT_EQ(decoded.busiest.per_second, 250);
+  EXPECT_EQ(decoded.busiest.topic_per_second, 300);
+  EXPECT_TRUE(decoded.has_backlog);
   EXPECT_EQ(decoded.catch_up_seconds, std::nullopt);
   EXPECT_EQ(DecodeVerdict(EncodeVerdict("g", {.verdict = Verdict::kStopped})).verdict, Verdict::kStopped);
 }
