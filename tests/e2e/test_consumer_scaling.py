@@ -150,7 +150,7 @@ def test_consumers_scale_with_their_need(world):
             "whether the query for KEDA returns one number above 1",
         )
 
-        # The need falls only after ten minutes.
+        # The need falls only after five minutes, and the autoscaler waits for another five.
         world.remove("Pod", "producer")
         eventually(
             lambda: len(_pods(world)) == 1 and _needed(world) == ["1"],
