@@ -77,7 +77,7 @@ Alerts      {demo.alerts_url}
 Kafka       {demo.bootstrap}
 Status      build/bin/dohle status --local {demo.cluster.directory}
 
-The story takes six minutes, and the load then continues. The indented lines are events of the operator.
+The story takes six minutes, and the load then continues. The indented lines are Dohle's reactions.
 Press Ctrl-C to stop everything.
 """)
 

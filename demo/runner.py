@@ -9,6 +9,7 @@ import time
 from . import story
 from .cluster import LocalCluster
 from .monitoring import Grafana, Prometheus, find_grafana
+from .narrator import VERDICT_QUERY, Narrator
 from .processes import PACKAGES, DemoError, choose_port, find_program
 
 PROGRAMS = pathlib.Path(__file__).resolve().parents[1] / "build/bin"
@@ -19,7 +20,7 @@ class Demo:
     """Runs the demo in the empty directory `directory` while the context is entered. It is not thread-safe.
 
     A port of 0 means any free port. Grafana starts only if it is installed and `grafana_port` is not None.
-    `report` receives a sentence for each step of the story and each event of the operator. All methods can
+    `report` receives a sentence for each step of the story and for each reaction of Dohle. All methods can
     raise DemoError.
 
     Entering the context sets `bootstrap`, `page_url`, `prometheus_url`, `alerts_url`, `grafana_url` (None
@@ -40,7 +41,7 @@ class Demo:
         self._programs = pathlib.Path(programs).resolve()
         self._ports = kafka_port, prometheus_port, grafana_port
         self._report = report
-        self._servers, self._seen_events = [], set()
+        self._servers = []
         self._started = None
         self.bootstrap = self.prometheus_url = self.prometheus_data = self.grafana_url = None
         self.alerts_url = self.page_url = None
@@ -117,27 +118,21 @@ class Demo:
         self._prometheus.discover(self.cluster.objects("Pod"))
         self._prometheus.wait_until_ready()
         self.alerts_url = self._prometheus.alerts_url()
-        self._seen_events = {event["metadata"]["name"] for event in self.cluster.objects("Event")}
+        self._narrator = Narrator(self.cluster.objects("Event"))
         self._story = story.Story(self.cluster, kafka_port, bucket, logs)
         cleanup.callback(self._story.stop)
 
     def _observe(self):
-        """Passes new Pods to Prometheus, and reports new events of the Cluster and its Topics."""
-        objects = self.cluster.objects("Pod", "Event")
+        """Passes new Pods to Prometheus, and reports the reactions of Dohle."""
+        objects = self.cluster.objects("Pod", "Event", "Cluster", "Topic")
         if objects:
             self._prometheus.discover([pod for pod in objects if pod["kind"] == "Pod"])
-        for event in objects:
-            name = event["metadata"]["name"]
-            if (
-                event["kind"] == "Event"
-                and event["regarding"]["kind"] in ("Cluster", "Topic")
-                and name not in self._seen_events
-            ):
-                self._seen_events.add(name)
-                self._say(
-                    f"  {event['regarding']['kind']} {event['regarding']['name']}, {event['reason']}: "
-                    f"{event['note']}"
-                )
+        sentences = list(self._narrator.describe_objects(objects))
+        # A busy Prometheus may miss one query. run() notices if it has ended.
+        with contextlib.suppress(DemoError):
+            sentences += self._narrator.describe_verdicts(self.query(VERDICT_QUERY))
+        for sentence in sentences:
+            self._say(f"  {sentence}")
 
     def _say(self, text):
         minutes, seconds = divmod(int(time.monotonic() - self._started), 60)

@@ -3,11 +3,12 @@
 from .clients import Client, OrderCheck, partitions_led_by
 from .processes import DemoError
 
-# These rates are in records of 1 KiB per second. Producers and consumers together cause about 590 KiB/s at
-# first, and over 1,000 KiB/s after the orders have risen. At 270 KiB/s for each broker, that needs a fourth
+# These rates are in records of 1 KiB per second. Producers and consumers together cause about 310 KiB/s at
+# first, and over 950 KiB/s while the orders are high. At 270 KiB/s for each broker, that needs a fourth
 # broker.
-QUIET_ORDERS, BUSY_ORDERS, CLICKS, AUDIT = 60, 300, 200, 10
-BROKER_TARGET, PARTITION_TARGET = "270Ki", "64Ki"
+QUIET_ORDERS, BUSY_ORDERS, CLICKS, PAYMENTS, AUDIT = 30, 380, 60, 40, 10
+SLOW_FRAUD = 23  # The rate of each consumer of the group fraud, once they have become slow.
+BROKER_TARGET, PARTITION_TARGET = "270Ki", "80Ki"
 SHIPPING_STOPS_S = 25
 
 
@@ -36,8 +37,15 @@ def resources(port, bucket):
             "config": {"log.retention.check.interval.ms": "10000"},
             "objectStorage": {"url": f"file://{bucket}"},
             # The spec omits `brokers`, so the cluster starts with minBrokers and the autoscaler owns the
-            # number.
-            "autoscaling": {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": BROKER_TARGET},
+            # number. The target and the short windows let a small load show within minutes what a saturated
+            # cluster does.
+            "autoscaling": {
+                "minBrokers": 3,
+                "maxBrokers": 4,
+                "targetBytesPerSecondPerBroker": BROKER_TARGET,
+                "scaleOutStabilizationSeconds": 10,
+                "scaleInStabilizationSeconds": 30,
+            },
             # The throttle makes the copies slow enough to watch.
             "balance": {"throttle": "1Mi"},
         },
@@ -51,6 +59,7 @@ def resources(port, bucket):
         cluster,
         _topic("orders", 3, 5, autoscaling=growth, preserveKeyOrder={}),
         _topic("clicks", 6, 5),
+        _topic("payments", 6, 5, autoscaling={"maxPartitions": 12, "targetLagSeconds": 15}),
         _topic("audit", 3, 10, tiered=True),
     ]
 
@@ -80,9 +89,9 @@ class Story:
             ),
             (
                 30,
-                "Orders rise fivefold. The operator will add partitions, add a fourth broker and move "
+                "Orders rise more than tenfold. The operator will add partitions, add a fourth broker and move "
                 "replicas to it.",
-                self._raise_orders,
+                lambda: self._set_orders(BUSY_ORDERS),
             ),
             (
                 45,
@@ -91,14 +100,24 @@ class Story:
                 lambda: self._stop("archiver"),
             ),
             (
+                70,
+                "The only consumer of the group fraud becomes too slow. The operator will decline to "
+                "add partitions to payments.",
+                self._slow_down_fraud,
+            ),
+            (
                 90,
                 "The group shipping returns. It gets a new partition only after its keys' older records.",
                 lambda: self._start_checked("shipping"),
             ),
+            (
+                130,
+                "Orders return to their first level. The operator will remove the fourth broker.",
+                lambda: self._set_orders(QUIET_ORDERS),
+            ),
             (140, "The demo checks the order of each customer's orders.", self._report_order),
-            (150, "The group analytics stops, and its lag grows.", lambda: self._stop("analytics")),
-            (220, "The group analytics returns. Watch its time to catch up.", self._start_analytics),
-            (250, "The group auditor reads old records from the object store.", self._start_auditor),
+            (160, "The group fraud gets two more consumers.", self._enlarge_fraud),
+            (280, "The group auditor reads old records from the object store.", self._start_auditor),
             (300, "A rolling restart begins. The clients keep working.", self._restart),
         ]
 
@@ -117,6 +136,9 @@ class Story:
             self._bootstrap, "orders", QUIET_ORDERS, self._logs, keyed=True
         )
         self.clients["audit"] = Client.producer(self._bootstrap, "audit", AUDIT, self._logs)
+        self.clients["payments"] = Client.producer(
+            self._bootstrap, "payments", PAYMENTS, self._logs, keyed=True
+        )
         hot = partitions_led_by(self._bootstrap, "clicks", 0) or [0]
         for partition in hot:
             self.clients[f"clicks-{partition}"] = Client.producer(
@@ -127,7 +149,10 @@ class Story:
         self.clients["archiver"] = Client.consumer(
             self._bootstrap, "archiver", "audit", 10 * AUDIT, self._logs
         )
-        self._start_analytics()
+        self.clients["analytics"] = Client.consumer(
+            self._bootstrap, "analytics", "clicks", 3 * CLICKS, self._logs
+        )
+        self._start_fraud("fraud", 3 * PAYMENTS)
 
     def _start_checked(self, group, limit=None):
         self.clients[group] = Client.consumer(
@@ -144,16 +169,21 @@ class Story:
         counts = " and ".join(f"{check.records:,} by {group}" for group, check in self._checks.items())
         return f"Every key was in order, in the records that were read so far: {counts}."
 
-    def _start_analytics(self):
-        self.clients["analytics"] = Client.consumer(
-            self._bootstrap, "analytics", "clicks", 1.7 * CLICKS, self._logs
-        )
+    def _start_fraud(self, name, rate):
+        self.clients[name] = Client.consumer(self._bootstrap, "fraud", "payments", rate, self._logs)
+
+    def _slow_down_fraud(self):
+        self.clients["fraud"].rate = SLOW_FRAUD
+
+    def _enlarge_fraud(self):
+        for name in ("fraud-2", "fraud-3"):
+            self._start_fraud(name, SLOW_FRAUD)
 
     def _start_auditor(self):
         self.clients["auditor"] = Client.consumer(self._bootstrap, "auditor", "audit", 10 * AUDIT, self._logs)
 
-    def _raise_orders(self):
-        self.clients["orders"].rate = BUSY_ORDERS
+    def _set_orders(self, rate):
+        self.clients["orders"].rate = rate
 
     def _stop(self, name):
         self.clients.pop(name).stop()

@@ -215,11 +215,30 @@ def test_the_keyed_topic_grows_in_order(demo):
 
 
 @live
+def test_each_kind_of_decision_is_narrated_before_the_restart(demo):
+    restart = "A rolling restart begins"
+    demo.wait_for(lambda lines: any(restart in line for line in lines), "the restart", 2 * LONG)
+    before = "\n".join(demo.lines).partition(restart)[0]
+    for sentence in (
+        "Cluster demo, ScaledOut: Scaled from 3 to 4 brokers.",
+        "Cluster demo, Helped: Scaled from 3 to 4 brokers.",
+        "Topic orders, PartitionsGrown",
+        "Topic orders, Helped",
+        "Did not add partitions to topic payments. Consumer group fraud is",
+        "Group fraud falls behind, and needs",
+        "Group fraud catches up.",
+        "Group archiver is stopped.",
+        "Cluster demo, ScaledIn: Scaled from 4 to 3 brokers.",
+    ):
+        contains(before, sentence, "the first five minutes of the story")
+
+
+@live
 def test_groups_fall_behind_and_brokers_restart(demo):
     await_history(
         demo,
         'dohle_consumergroup:time_to_loss:seconds{consumergroup="archiver"} < 1200',
-        'dohle_consumergroup:lag_seconds:max{consumergroup="analytics"} > 45',
+        'dohle_consumergroup:lag_seconds:max{consumergroup="fraud"} > 20',
         "count(dohle_broker:restarted:recent) > 1",
         'ALERTS{alertname="DohleUnreadRecordsExpireSoon", alertstate="firing", consumergroup="archiver"}',
     )
@@ -306,7 +325,7 @@ def test_dashboards_annotations_mark_each_event_once(replay):
         annotation["name"]: history(replay, dashboard, annotation["expr"], step_s=15)
         for annotation in dashboard["annotations"]["list"]
     }
-    equal([({"brokers": "4"}, [1])], marks["Scaling"], "the marks for scaling")
+    equal([({"brokers": "3"}, [1]), ({"brokers": "4"}, [1])], marks["Scaling"], "the marks for scaling")
     equal({"orders"}, {labels["topic"] for labels, _ in marks["Partition growth"]}, "the topics that grew")
     equal(
         {1},
@@ -337,7 +356,7 @@ def test_dashboards_retained_records_fall_only_through_retention(replay):
     series = history(
         replay, boards.load("topics"), f"({boards.query('topics', 'Retained records')}) + {deleted}"
     )
-    equal(3, len(series), "the number of topics")
+    equal(4, len(series), "the number of topics")
     for labels, values in series:
         # The replicas are scraped at different moments, so the sum can fall slightly when one of them stops.
         dips = [(before, after) for before, after in zip(values, values[1:]) if after < 0.95 * before]
