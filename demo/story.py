@@ -89,8 +89,8 @@ class Story:
             ),
             (
                 30,
-                "Orders rise more than tenfold. The operator will add partitions, add a fourth broker and move "
-                "replicas to it.",
+                "Orders rise more than tenfold. The operator will add partitions, add a fourth broker and "
+                "move replicas to it.",
                 lambda: self._set_orders(BUSY_ORDERS),
             ),
             (
