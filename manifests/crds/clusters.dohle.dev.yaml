@@ -6127,10 +6127,6 @@ spec:
                           format: int32
                           type: integer
                       type: object
-                    lastScaleTime:
-                      description: The time at which the autoscaler last changed the number.
-                      format: date-time
-                      type: string
                     message:
                       description: An explanation with the measurements at the time of the decision.
                       type: string

@@ -54,6 +54,10 @@ spec:
           name: Lag-Group
           priority: 1
           type: string
+        - jsonPath: .status.largestLag.verdict
+          name: Verdict
+          priority: 1
+          type: string
         - jsonPath: .status.topicName
           name: Topic
           priority: 1
@@ -328,10 +332,6 @@ spec:
                           format: int32
                           type: integer
                       type: object
-                    lastScaleTime:
-                      description: The time at which the autoscaler last changed the number.
-                      format: date-time
-                      type: string
                     message:
                       description: An explanation with the measurements at the time of the decision.
                       type: string
@@ -463,8 +463,15 @@ spec:
                       x-kubernetes-list-type: atomic
                   type: object
                 largestLag:
-                  description: The group that is furthest behind.
+                  description: The group whose oldest unread record has waited longest.
                   properties:
+                    bottleneck:
+                      description: "The reason why the group falls behind: `Consumers`, `Partitions`, `HotPartition` or `Downstream`."
+                      type: string
+                    consumersNeeded:
+                      description: The number of consumers with which the group would keep up. It does not rise if more would not help, and it is absent while it is unknown.
+                      format: int32
+                      type: integer
                     group:
                       description: The name of the group.
                       type: string
@@ -486,6 +493,9 @@ spec:
                     seconds:
                       description: The time since the oldest unread record arrived, in seconds. It is a lower bound if the arrival was not observed.
                       type: number
+                    verdict:
+                      description: "The state of the group in all of its topics: `KeepsUp`, `CatchesUp`, `FallsBehind`, `Stuck`, `Stopped` or `Unknown`. `dohle group describe` explains it."
+                      type: string
                   type: object
                 observedGeneration:
                   description: The generation of the spec that this status describes.

@@ -254,11 +254,10 @@ void DescribeLag(FieldVisitor& v, TopicLag& lag) {
             .doc = "The reason why the group falls behind: `Consumers`, `Partitions`, `HotPartition` or "
                    "`Downstream`."},
            lag.bottleneck);
-  v.Scalar(
-      {.name = "consumersNeeded",
-       .doc = "The number of consumers with which the group would keep up. It is never more than can help, "
-              "and it is absent while it is unknown."},
-      lag.consumers_needed);
+  v.Scalar({.name = "consumersNeeded",
+            .doc = "The number of consumers with which the group would keep up. It does not rise if more "
+                   "would not help, and it is absent while it is unknown."},
+           lag.consumers_needed);
 }
 
 void DescribeQueue(FieldVisitor& v, TopicQueue& queue) {

@@ -23,7 +23,7 @@
 {"dohle_config_invalid_settings", kGauge, "", "The number of stored settings that this node cannot use. If one of them concerns retention, the affected topics keep all records."},
 {"dohle_connections_closed_total", kCounter, "listener,reason", "Connections that were closed or refused, by reason."},
 {"dohle_consumergroup_catch_up_seconds", kGauge, "consumergroup", "The time until the group has read its backlog. It is infinite if the backlog does not shrink."},
-{"dohle_consumergroup_consumers_needed", kGauge, "consumergroup", "The number of consumers with which the group would keep up. It is never more than can help."},
+{"dohle_consumergroup_consumers_needed", kGauge, "consumergroup", "The number of consumers with which the group would keep up. It does not rise if more would not help."},
 {"dohle_consumergroup_idle_members", kGauge, "consumergroup", "The number of members of the group that have no partition and wait for none."},
 {"dohle_consumergroup_info", kGauge, "consumergroup,type", "1 for each group. The type is classic, consumer, share or streams."},
 {"dohle_consumergroup_partitions_beyond_end", kGauge, "consumergroup,topic", "The number of partitions in which the committed offset lies beyond the end of the log."},

@@ -28,7 +28,7 @@ constexpr LagFamily kLagFamilies[] = {
     {LagSeries::kVerdict, "dohle_consumergroup_verdict",
      "1 for each group. The labels hold its verdict, and its bottleneck if it falls behind."},
     {LagSeries::kConsumersNeeded, "dohle_consumergroup_consumers_needed",
-     "The number of consumers with which the group would keep up. It is never more than can help."},
+     "The number of consumers with which the group would keep up. It does not rise if more would not help."},
     {LagSeries::kCatchUpSeconds, "dohle_consumergroup_catch_up_seconds",
      "The time until the group has read its backlog. It is infinite if the backlog does not shrink."},
     {LagSeries::kStalePartitions, "dohle_consumergroup_stale_partitions",

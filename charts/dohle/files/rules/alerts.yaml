@@ -247,21 +247,20 @@ groups:
           description: Retention in cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} will delete records before the group reads them. Raise the topic's retention, and then repair the consumers.
           runbook: docs/runbooks/DohleUnreadRecordsExpireSoon.md
       # The lag of a group on Apache Kafka starts again from zero when the operator restarts. The second term
-      # keeps the alert active across that gap for as long as the committed offset stands still.
+      # keeps the alert active across that gap for as long as the group is stuck or stopped.
       - alert: DohleConsumerLag
         expr: >-
           max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 300
           or max by (namespace, dohle_cluster, consumergroup, topic) (
             max_over_time(kafka_consumergroup_lag_seconds[10m]) > 300
-            and on (namespace, dohle_cluster, consumergroup, topic, partition)
-              min by (namespace, dohle_cluster, consumergroup, topic, partition) (min_over_time(kafka_consumergroup_current_offset[10m]))
-              == max by (namespace, dohle_cluster, consumergroup, topic, partition) (max_over_time(kafka_consumergroup_current_offset[3m]))
+            and on (namespace, dohle_cluster, consumergroup) last_over_time(dohle_consumergroup_verdict{verdict=~"Stuck|Stopped"}[3m])
+            unless on (namespace, dohle_cluster, consumergroup) dohle_consumergroup_verdict{verdict=~"KeepsUp|CatchesUp|FallsBehind"}
             unless on (namespace, dohle_cluster, consumergroup, topic, partition) kafka_consumergroup_lag == 0)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Consumer group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in topic {{ $labels.topic }}.
-          description: The group's consumers in cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} are too slow, stuck or not running.
+          description: The group's consumers in cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} are too slow, stuck or not running. `dohle group describe` tells which.
           runbook: docs/runbooks/DohleConsumerLag.md
       - alert: DohleGroupWaitsForPartition
         # A group without members also waits, but nothing is withheld from a running application then.
@@ -407,3 +406,15 @@ groups:
           summary: The operator has made no progress with cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} for {{ $value | humanizeDuration }}.
           description: The Cluster's status.plan lists the steps and what blocks them.
           runbook: docs/runbooks/DohlePlanStuck.md
+      - alert: DohleAutoscalerAtLimit
+        expr: >-
+          max by (namespace, dohle_cluster) (dohle_cluster_autoscaler_wanted_brokers)
+            and on (namespace, dohle_cluster) dohle_cluster_autoscaler_decision{reason="AtMaxBrokers"}
+          or max by (namespace, dohle_cluster, topic) (dohle_topic_autoscaler_wanted_partitions)
+            and on (namespace, dohle_cluster, topic) dohle_topic_autoscaler_decision{reason=~"MaxPartitions|ClusterIsFull"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The load of cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} needs {{ $value }} {{ if $labels.topic }}partitions in topic {{ $labels.topic }}{{ else }}brokers{{ end }}, but a limit prevents that.
+          description: The field status.autoscaling of the {{ if $labels.topic }}Topic{{ else }}Cluster{{ end }} names the limit. Raise it, or reduce the load.
+          runbook: docs/runbooks/DohleAutoscalerAtLimit.md

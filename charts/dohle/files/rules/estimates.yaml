@@ -4,16 +4,12 @@
 groups:
   - name: dohle-consumer-estimates
     rules:
-      # A group that is at most 30 seconds behind has caught up, because consumers commit only every few seconds.
-      # If the lag still grew in the first of the two minutes, that minute would hide that the group is gaining now.
+      # The coordinator estimates this time for the whole group. It applies to each topic with unread records.
       - record: dohle_consumergroup:time_to_catch_up:seconds
         expr: >-
-          0 * (dohle_consumergroup:lag_seconds:max <= 30)
-          or 0 * (dohle_consumergroup:lag_records:sum == 0)
-          or (dohle_consumergroup:lag_records:sum / (-deriv(dohle_consumergroup:lag_records:sum[1m]) > 0)
-            and deriv(dohle_consumergroup:lag_records:sum[1m] offset 1m) > 0)
-          or dohle_consumergroup:lag_records:sum / (-deriv(dohle_consumergroup:lag_records:sum[2m]) > 0)
-          or dohle_consumergroup:lag_records:sum + Inf
+          0 * (dohle_consumergroup:lag_records:sum == 0)
+          or 0 * dohle_consumergroup:lag_records:sum + on (namespace, dohle_cluster, consumergroup) group_left
+            max by (namespace, dohle_cluster, consumergroup) (dohle_consumergroup_catch_up_seconds >= 0)
       # Retention deletes whole segments, so no record of a partition is lost before its oldest segment is due.
       # The limit by size is never reached in a partition that receives no records.
       - record: dohle_partition:time_to_deletion:seconds

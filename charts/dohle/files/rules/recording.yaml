@@ -43,6 +43,23 @@ groups:
           or dohle_consumergroup:lag_records:sum and on (namespace, dohle_cluster, consumergroup, topic) kafka_consumergroup_lag_sum
             unless on (namespace, dohle_cluster, consumergroup, topic) dohle_consumergroup_partitions_beyond_end > 0
           or dohle_consumergroup:lag_records:sum and on (namespace, dohle_cluster) dohle_cluster:coordinators_scraped:ratio < 1
+      # A new coordinator needs some time to judge a group, so the previous verdict stays for up to three minutes.
+      - record: dohle_consumergroup:verdict:info
+        expr: >-
+          topk by (namespace, dohle_cluster, consumergroup) (1,
+            group by (namespace, dohle_cluster, consumergroup, verdict, bottleneck) (dohle_consumergroup_verdict{verdict!="Unknown"}))
+          or on (namespace, dohle_cluster, consumergroup)
+            (dohle_consumergroup:verdict:info and on (namespace, dohle_cluster, consumergroup) dohle_consumergroup_verdict
+              or dohle_consumergroup:verdict:info and on (namespace, dohle_cluster) dohle_cluster:coordinators_scraped:ratio < 1)
+            and on (namespace, dohle_cluster, consumergroup) last_over_time(dohle_consumergroup_verdict{verdict!="Unknown"}[3m])
+          or on (namespace, dohle_cluster, consumergroup)
+            group by (namespace, dohle_cluster, consumergroup, verdict, bottleneck) (dohle_consumergroup_verdict)
+      # An autoscaler reads this rule, so it keeps the previous value for as long as the group exists or may exist.
+      - record: dohle_consumergroup:consumers_needed:max
+        expr: >-
+          max by (namespace, dohle_cluster, consumergroup) (dohle_consumergroup_consumers_needed >= 0)
+          or dohle_consumergroup:consumers_needed:max and on (namespace, dohle_cluster, consumergroup) dohle_consumergroup_consumers_needed
+          or dohle_consumergroup:consumers_needed:max and on (namespace, dohle_cluster) dohle_cluster:coordinators_scraped:ratio < 1
       # kafka_broker_info excludes dedicated controllers, which have no client traffic.
       - record: dohle_broker:bytes_in:rate2m
         expr: >-
