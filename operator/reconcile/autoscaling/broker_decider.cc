@@ -31,8 +31,9 @@ constexpr int64_t kQuickMoveMs = 3 * kOneMinuteMs;
 constexpr int64_t kSpaceForecastMs = 10 * kOneMinuteMs;
 // A load that rises is extrapolated for this many windows. No guess raises a measured demand by more than this factor.
 constexpr double kRiseWindows = 3, kMaxRise = 1.5;
-// A cluster that is still saturated after a scale-out grows again only by at least this factor.
-constexpr double kMinSaturatedGrowth = 1.6;
+// After a scale-out, the demand is guessed again only if that grows the cluster by this factor, and if the mean
+// saturation is still this high.
+constexpr double kMinSaturatedGrowth = 1.6, kFullySaturated = 0.98;
 // A scale-out has helped if it has reached this fraction of the predicted gain. Real brokers scale less than linearly.
 constexpr double kMinGainShare = 0.25;
 // The balancer needs up to a minute to notice new traffic, so no change counts as a failure before this time.
@@ -118,7 +119,9 @@ std::optional<Shortage> ActivityShortage(const Situation& s) {
   // If copies take long, a wrong guess is expensive, so the saturation must first outlast a move.
   const bool may_guess =
       s.IsSettled() && (s.observed.move_ms <= kQuickMoveMs || length_ms >= s.observed.move_ms);
-  if (may_guess && twice >= kMinSaturatedGrowth * usage.brokers)
+  // After a scale-out, brokers that still have idle moments hide little.
+  const bool hides = s.state.moving_ms <= saturation->since_ms || usage.mean >= kFullySaturated;
+  if (may_guess && hides && twice >= kMinSaturatedGrowth * usage.brokers)
     return Shortage{usage, certain, twice,
                     " Saturated brokers hide the demand, so twice as much is assumed."};
   if (certain > LoadLimit(usage)) return Shortage{usage, certain, certain};
@@ -425,6 +428,10 @@ BrokerDecision DecideSize(const Situation& s) {
                     (is_replay ? " Consumers are reading a backlog, which adds brokers only if it lasts."
                                : " Brokers will be added if that lasts."));
   }
+  const std::optional<api::ScalingChange>& last = s.state.last_change;
+  if (s.observed.moving && last && last->outcome == ScalingOutcome::kPending && last->from < last->to)
+    return Keep(s.brokers, reason::kStabilizing,
+                UsageText(usage) + " The new brokers do not have their share yet.");
   const bool is_uneven = s.Lasting(load.busiest()).min > kUnevenLoad &&
                          load.usage().busiest > load.usage().target &&
                          s.Lasting(load.demand()).median <= LoadLimit(usage);
