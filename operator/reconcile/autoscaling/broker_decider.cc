@@ -305,10 +305,8 @@ BrokerDecision ScaleIn(const Situation& s, const Usage& usage, double demand) {
   };
   if (kept >= s.brokers) return keep(" No broker is removed, because a peak that needs them recurs.");
   const int32_t enough = size_since(s.scale_in_delay_ms);
-  const int64_t since_ms =
-      std::max(s.state.known_since_ms, s.state.last_change ? s.state.changed_ms : INT64_MIN);
   // While the need is still falling, the brokers stay, so that no replica moves twice.
-  if (enough >= s.brokers || s.now_ms - since_ms < s.scale_in_delay_ms ||
+  if (enough >= s.brokers || s.now_ms - s.state.steady_since_ms < s.scale_in_delay_ms ||
       size_since(s.scale_in_delay_ms * 9 / 10) < enough) {
     return keep(fmt::format(" Brokers are removed when fewer have had room to spare for {}.",
                             Seconds(s.scale_in_delay_ms)));
@@ -341,7 +339,7 @@ void CheckOutcome(const Situation& s, const Usage& usage) {
   const bool pending = change->outcome == ScalingOutcome::kPending,
              for_space = change->reason == kSpaceReason;
   const double busiest = for_space ? usage.busiest / usage.target : s.Recent(load.busiest());
-  // A load that has merely ended says nothing in favour of a change that has already failed.
+  // A load that has merely ended does not vindicate a change that has already failed.
   bool helped =
       pending &&
       (for_space ? busiest <= 1 : busiest <= kUnevenLoad && s.Recent(load.demand()) <= LoadLimit(usage));
@@ -391,8 +389,12 @@ double Remember(const Situation& s, const std::vector<Usage>& activity, const st
 
   // A broker without a reading may be the busiest one.
   if (!activity.empty() && state.load.usage().reporting >= s.brokers) state.complete_ms = s.now_ms;
-  if (after_gap || activity.empty() || s.now_ms - state.complete_ms >= kMaxObservationGapMs)
-    state.known_since_ms = s.now_ms;
+  // New brokers report their load a little later than they start.
+  if (state.complete_ms != s.now_ms && state.last_change && s.now_ms - state.changed_ms < kTrialMs)
+    state.moving_ms = s.now_ms;
+  const bool resized = std::exchange(state.brokers, s.brokers) != s.brokers;
+  if (resized || after_gap || activity.empty() || s.now_ms - state.complete_ms >= kMaxObservationGapMs)
+    state.steady_since_ms = s.now_ms;
   const double demand =
       std::max({s.Lasting(state.load.demand()).median, SpaceForecast(s), space ? space->even_demand : 0,
                 state.load.DiskDemand(s.Lasting(state.load.traffic()).median)});

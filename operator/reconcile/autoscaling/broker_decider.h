@@ -98,8 +98,9 @@ struct BrokerScalingState {
   std::optional<double> refused_traffic;
   std::optional<int64_t> last_ms;  // The time of the previous observation.
   int64_t complete_ms = 0;         // The last time at which every broker had a reading.
-  int64_t known_since_ms = 0;      // The load has been known without a long gap since this time.
-  int64_t moving_ms = 0;           // The last time at which BrokerObservation::moving was true.
+  int32_t brokers = 0;             // The desired number of brokers in the previous observation.
+  int64_t steady_since_ms = 0;  // Since then, that number has stayed the same, and the load has been known.
+  int64_t moving_ms = 0;        // The last time at which BrokerObservation::moving was true.
 };
 
 // Returns the decision for `observed` and updates `state`. Call it for every observation, in chronological order.

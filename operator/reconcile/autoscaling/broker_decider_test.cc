@@ -303,6 +303,14 @@ TEST(BrokerDecider, MissingReadingsDoNotCauseAScaleIn) {
   }
 }
 
+TEST(BrokerDecider, BrokersThatTheUserHasAddedStayForTheScaleInDelay) {
+  ClusterRun cluster(3);
+  cluster.Run(kHourMs, Steady(1));
+  cluster.brokers_ = 6;
+  cluster.Run(kHourMs + 29 * kMinuteMs, Steady(1));
+  EXPECT_EQ(cluster.brokers_, 6);
+}
+
 TEST(BrokerDecider, AGapInTheObservationsRestartsTheScaleInDelay) {
   ClusterRun cluster(8);
   cluster.Run(29 * kMinuteMs, Steady(2));
