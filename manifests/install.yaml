@@ -6607,9 +6607,6 @@ spec:
                           change.
                         format: int32
                         type: integer
-                      group:
-                        description: The consumer group whose lag caused the change.
-                        type: string
                       measured:
                         description: The figure that the change was to improve. `message`
                           has its unit.
@@ -6648,7 +6645,7 @@ spec:
                     type: string
                   recurringPeak:
                     description: A peak of the load that has returned, and for which
-                      a Cluster keeps its brokers.
+                      the brokers stay.
                     properties:
                       brokers:
                         description: The height of the peak, as the number of brokers
@@ -7758,24 +7755,6 @@ spec:
                   reason:
                     description: The reason as one CamelCase word, for use by programs.
                     type: string
-                  recurringPeak:
-                    description: A peak of the load that has returned, and for which
-                      a Cluster keeps its brokers.
-                    properties:
-                      brokers:
-                        description: The height of the peak, as the number of brokers
-                          that would be on target.
-                        type: number
-                      lastSeen:
-                        description: The last time at which the peak occurred.
-                        format: date-time
-                        type: string
-                      until:
-                        description: The brokers are removed if the peak has not returned
-                          by this time.
-                        format: date-time
-                        type: string
-                    type: object
                   since:
                     description: The time at which the autoscaler first made this
                       decision.

@@ -6100,9 +6100,6 @@ spec:
                           description: The number of brokers or partitions before the change.
                           format: int32
                           type: integer
-                        group:
-                          description: The consumer group whose lag caused the change.
-                          type: string
                         measured:
                           description: The figure that the change was to improve. `message` has its unit.
                           type: number
@@ -6134,7 +6131,7 @@ spec:
                       description: The reason as one CamelCase word, for use by programs.
                       type: string
                     recurringPeak:
-                      description: A peak of the load that has returned, and for which a Cluster keeps its brokers.
+                      description: A peak of the load that has returned, and for which the brokers stay.
                       properties:
                         brokers:
                           description: The height of the peak, as the number of brokers that would be on target.

@@ -248,7 +248,7 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
             .doc = "The next 50 topics that will be deleted unless their Topics are applied again."},
            s.pending_topic_deletions, DescribePendingTopicDeletion);
   DescribeMaintenanceStatus(v, s.maintenance);
-  DescribeAutoscaling(v, s.autoscaling);
+  DescribeAutoscaling(v, s.autoscaling, /*for_topic=*/false);
   v.Scalar(
       {.name = "volumePlan",
        .doc = "The id with which the replacement of volumes can be approved. It is present while a volume "

@@ -29,12 +29,14 @@ void DescribeCondition(FieldVisitor& v, Condition& c) {
 
 constexpr std::string_view kScalingOutcomes[] = {"Pending", "Helped", "DidNotHelp"};
 
+template <bool kForTopic>
 void DescribeScalingChange(FieldVisitor& v, ScalingChange& change) {
   v.Scalar({.name = "from", .doc = "The number of brokers or partitions before the change."}, change.from);
   v.Scalar({.name = "to", .doc = "The number of brokers or partitions after the change."}, change.to);
   v.Time({.name = "time", .doc = "The time of the change."}, change.time_ms);
   v.Scalar({.name = "reason", .doc = "The reason for the change."}, change.reason);
-  v.Scalar({.name = "group", .doc = "The consumer group whose lag caused the change."}, change.group);
+  if (kForTopic)
+    v.Scalar({.name = "group", .doc = "The consumer group whose lag caused the change."}, change.group);
   v.Scalar({.name = "measured", .doc = "The figure that the change was to improve. `message` has its unit."},
            change.measured);
   v.Scalar({.name = "predicted", .doc = "The value of that figure that the autoscaler expected afterwards."},
@@ -54,6 +56,21 @@ void DescribeExpectedPeak(FieldVisitor& v, ExpectedPeak& peak) {
   v.Time({.name = "lastSeen", .doc = "The last time at which the peak occurred."}, peak.seen_ms);
   v.Time({.name = "until", .doc = "The brokers are removed if the peak has not returned by this time."},
          peak.until_ms);
+}
+
+template <bool kForTopic>
+void DescribeAutoscalingStatus(FieldVisitor& v, AutoscalingStatus& s) {
+  v.Scalar({.name = "desired", .doc = "The number of brokers or partitions that the load needs."}, s.wanted);
+  v.Scalar({.name = "reason", .doc = "The reason as one CamelCase word, for use by programs."}, s.reason);
+  v.Scalar({.name = "message", .doc = "An explanation with the measurements at the time of the decision."},
+           s.message);
+  v.Time({.name = "since", .doc = "The time at which the autoscaler first made this decision."}, s.since_ms);
+  v.OptionalObject({.name = "lastChange", .doc = "The last change that the autoscaler has made."},
+                   s.last_change, DescribeScalingChange<kForTopic>);
+  if (kForTopic) return;
+  v.OptionalObject({.name = "recurringPeak",
+                    .doc = "A peak of the load that has returned, and for which the brokers stay."},
+                   s.recurring_peak, DescribeExpectedPeak);
 }
 
 }  // namespace
@@ -136,26 +153,9 @@ void DescribeConditions(FieldVisitor& visitor, std::vector<Condition>& condition
                  conditions, DescribeCondition);
 }
 
-void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>& status) {
-  visitor.OptionalObject<AutoscalingStatus>(
-      {.name = "autoscaling", .doc = "The latest decision of the autoscaler."}, status,
-      [](FieldVisitor& v, AutoscalingStatus& s) {
-        v.Scalar({.name = "desired", .doc = "The number of brokers or partitions that the load needs."},
-                 s.wanted);
-        v.Scalar({.name = "reason", .doc = "The reason as one CamelCase word, for use by programs."},
-                 s.reason);
-        v.Scalar(
-            {.name = "message", .doc = "An explanation with the measurements at the time of the decision."},
-            s.message);
-        v.Time({.name = "since", .doc = "The time at which the autoscaler first made this decision."},
-               s.since_ms);
-        v.OptionalObject({.name = "lastChange", .doc = "The last change that the autoscaler has made."},
-                         s.last_change, DescribeScalingChange);
-        v.OptionalObject(
-            {.name = "recurringPeak",
-             .doc = "A peak of the load that has returned, and for which a Cluster keeps its brokers."},
-            s.recurring_peak, DescribeExpectedPeak);
-      });
+void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>& status, bool for_topic) {
+  visitor.OptionalObject({.name = "autoscaling", .doc = "The latest decision of the autoscaler."}, status,
+                         for_topic ? DescribeAutoscalingStatus<true> : DescribeAutoscalingStatus<false>);
 }
 
 void DescribeEffective(FieldVisitor& visitor, RawJson& effective) {

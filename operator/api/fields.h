@@ -231,8 +231,8 @@ void DescribeConditions(FieldVisitor& visitor, std::vector<Condition>& condition
 void DescribeEffective(FieldVisitor& visitor, RawJson& effective);
 // Describes a list of strings. An item of another type becomes an empty string, which validation must report.
 void DescribeNameList(FieldVisitor& v, Field field, std::vector<std::string>& names);
-// Describes status.autoscaling, which is the same for Cluster and Topic.
-void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>& status);
+// Describes status.autoscaling, which is nearly the same for Cluster and Topic.
+void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>& status, bool for_topic);
 
 // Returns the names that the enumerators have in a manifest, in the order of their declaration.
 std::span<const std::string_view> DeletionPolicyNames();

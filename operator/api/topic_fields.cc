@@ -375,7 +375,7 @@ void DescribeTopicStatus(FieldVisitor& v, TopicStatus& s) {
       s.queue, DescribeQueue);
   v.Group({.name = "summary", .doc = "The texts that `kubectl get` shows. Programs should not parse them."},
           [&](FieldVisitor& w) { DescribeSummary(w, s); });
-  DescribeAutoscaling(v, s.autoscaling);
+  DescribeAutoscaling(v, s.autoscaling, /*for_topic=*/true);
   v.OptionalObject({.name = "keyOrder", .doc = "The state of `spec.preserveKeyOrder`."}, s.key_order,
                    DescribeKeyOrderStatus);
   DescribeRestoreStatus(v, s.restore);

@@ -63,7 +63,7 @@ TEST_F(CrdAdmissionTest, EnforcesClusterRules) {
     EXPECT_THAT(Refusal(clusters_, cluster), HasSubstr(expected)) << spec;
   }
   const std::pair<const char*, const char*> scaling[] = {
-      {R"({"maxBrokers": 6})", "Autoscaling needs a target"},
+      {R"({"maxBrokers": 6, "targetDiskPercent": 95})", "targetDiskPercent"},
       {R"({"maxBrokers": 6, "minBrokers": 7, "targetCpuPercent": 50})", "minBrokers is more than maxBrokers"},
       {R"({"targetCpuPercent": 50})", "spec.autoscaling.maxBrokers: Required value"},
       {R"({"maxBrokers": 6, "targetBytesPerSecondPerBroker": "fast"})", "must be a size such as"},

@@ -89,16 +89,10 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     for (int i = 0; i < groups_.partition_count(); ++i) {
       groups_.OnElected(PartitionIndex(i), LeaderEpoch(0));
     }
-    source_ =
-        std::make_unique<BrokerMetricsSource>(posix_.env(), BrokerMetricsSource::Components{live_config_,
-                                                                                            metadata_log_,
-                                                                                            controller_,
-                                                                                            partitions_,
-                                                                                            groups_,
-                                                                                            sessions_,
-                                                                                            waiting_,
-                                                                                            {},
-                                                                                            &CheckLogs});
+    BrokerMetricsSource::Components components{live_config_, metadata_log_, controller_, partitions_, groups_,
+                                               sessions_,    waiting_,      {},          &CheckLogs};
+    components.read_resource_times = [] { return ResourceTimes{.processor = {.cores = 1}}; };
+    source_ = std::make_unique<BrokerMetricsSource>(posix_.env(), std::move(components));
   }
   ~BrokerMetricsSourceTest() override { posix_.Stop(); }
 
