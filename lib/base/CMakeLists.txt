@@ -16,5 +16,6 @@ dohle_library(base_command_line PROFILE plain
 
 dohle_test(base_test
   SRCS aligned_text_test.cc backoff_test.cc client_budget_test.cc command_line_test.cc crc32c_test.cc metrics_test.cc log_limits_test.cc
-    atomic_shared_ptr_test.cc error_cause_test.cc on_demand_test.cc patience_test.cc strong_int_test.cc text_list_test.cc uuid_test.cc
+    atomic_shared_ptr_test.cc error_cause_test.cc on_demand_test.cc patience_test.cc rule_test.cc strong_int_test.cc
+    text_list_test.cc uuid_test.cc
   DEPS base base_command_line prometheus-cpp::core)
