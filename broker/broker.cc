@@ -92,10 +92,8 @@ std::set<std::string> UsedDirectories(const server::BrokerConfig& config) {
 
 // The members are declared in order of construction, and are destroyed in reverse order.
 struct Broker::Parts {
-  Parts(env::Env& environment, server::LoadedConfig config, std::string name, OnFailure failed,
-        SafetyRules safety_rules)
+  Parts(env::Env& environment, server::LoadedConfig config, std::string name, OnFailure failed)
       : env(environment),
-        rules(safety_rules),
         on_failure(std::move(failed)),
         live_config(std::move(config), &env),
         departed_brokers(env.clock, absl::Milliseconds(this->config().broker_session_timeout_ms)),
@@ -135,7 +133,6 @@ struct Broker::Parts {
   std::vector<const server::KafkaServer*> Servers() const;
 
   env::Env& env;
-  const SafetyRules rules;
   const OnFailure on_failure;
   server::LiveConfig live_config;
   metrics::Registry registry;
@@ -207,10 +204,8 @@ struct Broker::Parts {
   bool stopped = false;
 };
 
-Broker::Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure,
-               SafetyRules rules)
-    : parts_(std::make_unique<Parts>(env, std::move(config), std::move(host_name), std::move(on_failure),
-                                     rules)) {}
+Broker::Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure)
+    : parts_(std::make_unique<Parts>(env, std::move(config), std::move(host_name), std::move(on_failure))) {}
 
 Broker::~Broker() = default;
 
@@ -279,7 +274,6 @@ Status Broker::Parts::OpenStorage() {
   options.transport = &security.controller_env().transport;
   options.random = &env.random;
   options.cluster_id = cluster_id;
-  options.rules = rules.quorum;
   options.directory_id = properties.directory_id;
   options.metrics = {{&env.clock, server_metrics.log_flush_time_us},
                      server_metrics.controller_queue_time_us,
@@ -302,14 +296,13 @@ void Broker::Parts::MakeComponents() {
       ToControllerConfig(config(), controller_listeners.AdvertisedEndpoints());
   options.cluster_id = cluster_id;
   options.incarnation_id = env.random.NextUuid();
-  options.rules = rules.controller;
   control = std::make_unique<ControlPlane>(std::move(options), live_config, *metadata_log, server_metrics,
                                            env, security.controller_env());
   data = std::make_unique<DataPlane>(
       security.inter_broker_env(),
       DataPlane::Components{live_config, metadata_log->cache(), *logs, control->isr_updates,
                             control->broker_epoch, suspected_brokers, server_metrics, progress},
-      incarnation_id, rules.replication);
+      incarnation_id);
   // A registration cannot express that no directory is left, so the controller would keep electing this broker.
   data->replicas().directories().set_on_all_failed(
       [this](const Status& status) { Fail("last log directory", status); });
@@ -319,21 +312,20 @@ void Broker::Parts::MakeComponents() {
         ArchivePlane::Components{live_config, *metadata_log, data->partitions(),
                                  data->replicas().directories(), *store, registry, private_services,
                                  control->isr_updates, data->losses(), data->repairer(), data->replication()},
-        cluster_id, rules.archive);
+        cluster_id);
   }
   const bool has_backup = archive_plane != nullptr && config().dohle_backup_enable;
   loss_plane = std::make_unique<LossPlane>(
       security.controller_env(),
       LossPlane::Components{config(), *metadata_log, control->controller.runner(), data->losses(),
-                            private_services, has_backup ? &archive_plane->store() : nullptr,
-                            rules.replication.report_found_losses});
+                            private_services, has_backup ? &archive_plane->store() : nullptr});
 
   const metadata::MetadataCache& cache = metadata_log->cache();
   shares =
       std::make_unique<SharePlane>(security.inter_broker_env(),
                                    SharePlane::Components{live_config, cache, data->partitions(),
                                                           topic_metrics, control->channel, record_workers},
-                                   incarnation_id, rules.share_delivery);
+                                   incarnation_id);
   group_plane = std::make_unique<GroupPlane>(
       env,
       GroupPlane::Components{
@@ -350,12 +342,11 @@ void Broker::Parts::MakeComponents() {
            [this](std::shared_ptr<coordinator::GroupStart> search) {
              parent_ranges->FindStart(std::move(search));
            }}},
-      incarnation_id, rules);
+      incarnation_id);
   growth_plane = std::make_unique<GrowthPlane>(
       security.controller_env(),
       GrowthPlane::Components{config(), *metadata_log, control->controller, data->partitions(),
-                              group_plane->groups, grown_topic_readers, broker_listeners, private_services,
-                              rules.replication.refresh_clients});
+                              group_plane->groups, grown_topic_readers, broker_listeners, private_services});
   share_lag = std::make_unique<server::GroupLagMonitor>(security.inter_broker_env(), config(), cache,
                                                         data->partitions(), nullptr);
   parent_ranges = std::make_unique<server::ParentRangeReader>(*env.executors.front(), cache, *share_lag);
@@ -365,7 +356,7 @@ void Broker::Parts::MakeComponents() {
                                data->partitions(), data->replicas().directories(), group_plane->groups,
                                private_services, archive_plane.get(), restore_store.get(), live_config,
                                platform},
-      cluster_id, rules.archive);
+      cluster_id);
   link_plane = std::make_unique<LinkPlane>(
       env, security.controller_env(),
       LinkPlane::Components{live_config, *metadata_log, control->controller.runner(), control->channel,
@@ -376,16 +367,15 @@ void Broker::Parts::MakeComponents() {
       security.inter_broker_env(),
       TransactionPlane::Components{config(), cache, data->partitions(), topic_metrics, control->producer_ids,
                                    group_plane->marker_writer, commit_gate},
-      incarnation_id, rules.transactions);
-  participant = std::make_unique<TransactionParticipant>(
-      security.inter_broker_env(), live_config, cache, transactions->coordinator(),
-      group_plane->marker_writer, registry, rules.replication);
+      incarnation_id);
+  participant = std::make_unique<TransactionParticipant>(security.inter_broker_env(), live_config, cache,
+                                                         transactions->coordinator(),
+                                                         group_plane->marker_writer, registry);
   if (archive_plane != nullptr && config().dohle_backup_enable) {
     backup_plane = std::make_unique<BackupPlane>(
         security.controller_env(),
         BackupPlane::Components{config(), *metadata_log, data->partitions(), *archive_plane, private_services,
-                                *commit_gate, transactions->coordinator(), live_config},
-        rules.archive);
+                                *commit_gate, transactions->coordinator(), live_config});
   }
 
   membership = std::make_unique<NodeMembership>(
@@ -427,7 +417,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   shares->AddApis(table);
   server::AddStreamsGroupApis(table, {group_plane->groups, config(), cache, control->streams_topics, quotas});
   server::AddMetadataApi(table, {startup_config, cluster_id, *metadata_log, control->channel,
-                                 departed_brokers, suspected_brokers, &progress, rules.replication});
+                                 departed_brokers, suspected_brokers, &progress});
   server::AddClusterApis(table, config(), cluster_id, *metadata_log, control->pings);
   server::AddTopicApis(table, control->controller, live_config, cache);
   server::AddDescribeConfigApis(table, live_config, cache);

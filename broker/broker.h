@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "broker/server/config/broker_config.h"
-#include "broker/startup/safety_rules.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/env/processor_times.h"
@@ -31,10 +30,8 @@ class Broker {
   // and not while the broker is stopping. After metadata::RestartForRecovery(), the owner must start a new Broker.
   using OnFailure = std::function<void(const Status&)>;
 
-  // `host_name` replaces an empty host in the listener configuration. `env` must outlive the broker. Only
-  // tests pass `rules`.
-  Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure,
-         SafetyRules rules = {});
+  // `host_name` replaces an empty host in the listener configuration. `env` must outlive the broker.
+  Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure);
   ~Broker();
 
   // Makes the node send its pings on `executor`, which should have no other work, so that a busy node is not

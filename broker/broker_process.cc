@@ -63,15 +63,14 @@ env::Task<void> AwaitFile(env::FileSystem* file_system, std::string file) {
 }
 
 BrokerProcess::BrokerProcess(env::Env& env, ProcessConfig config, std::string host_name,
-                             std::function<void()> terminate, SafetyRules rules)
+                             std::function<void()> terminate)
     : env_(env),
       adapted_(std::move(config.adapted)),
       exit_delay_(config.exit_delay),
       directories_(StorageDirectories(config.config.config)),
       terminate_(std::move(terminate)),
-      broker_(
-          env, std::move(config.config), std::move(host_name),
-          [this](const Status& status) { OnFailure(status); }, rules) {
+      broker_(env, std::move(config.config), std::move(host_name),
+              [this](const Status& status) { OnFailure(status); }) {
   broker_.SetInitialUsers(adapted_.scram_users);
 }
 

@@ -47,9 +47,8 @@ class BrokerProcess {
   };
 
   // `terminate` is called, on any thread and possibly twice, if the broker cannot start or continue. The owner must
-  // then stop the broker, as it does after a signal. Only tests pass `rules`.
-  BrokerProcess(env::Env& env, ProcessConfig config, std::string host_name, std::function<void()> terminate,
-                SafetyRules rules = {});
+  // then stop the broker, as it does after a signal.
+  BrokerProcess(env::Env& env, ProcessConfig config, std::string host_name, std::function<void()> terminate);
 
   Broker& broker() { return broker_; }
   // Starts the broker. Must run on the first executor.

@@ -117,7 +117,6 @@ struct Operator::Parts {
                          .bootstrap_servers_namespaces = options.bootstrap_servers_namespaces,
                          .own_ns = options.own_ns,
                          .on_deletions_changed = [this] { PublishDeletions(); },
-                         .review_growth = options.resources.rules.review_growth,
                          .lookups = options.lookups}),
         users(context, kafka, Lookup()),
         backups(context, {kafka, control, topics.topics(), users.users(), Lookup(),

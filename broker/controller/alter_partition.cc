@@ -7,6 +7,7 @@
 #include "broker/controller/partition_change.h"
 #include "broker/controller/replica_lists.h"
 #include "broker/metadata/delta.h"
+#include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::controller {
@@ -61,7 +62,7 @@ ApiError CheckEligible(const DecisionContext& context, const PartitionRegistrati
       !HasOnlineDirectory(context.image, broker->id, partition.DirectoryOf(broker->id)))
     return ineligible("its log directory is offline");
   if (member.broker_epoch == kAnyEpoch || member.broker_epoch == broker->epoch.value() ||
-      !context.config.rules.check_broker_epochs)
+      !DOHLE_RULE(check_broker_epochs))
     return ApiError();
   return ineligible(fmt::format("broker epoch mismatch: requested={} VS expected={}", member.broker_epoch,
                                 broker->epoch.value()));

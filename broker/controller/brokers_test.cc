@@ -7,6 +7,7 @@
 #include "broker/controller/testing/test_cluster.h"
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/leader_recovery.h"
+#include "lib/base/testing/without_rule.h"
 #include "lib/kafka/link_properties.h"
 
 namespace dohle::controller {
@@ -413,12 +414,11 @@ TEST_F(BrokersTest, ReusedBrokerIdIsRemovedFromElr) {
   EXPECT_TRUE(cluster.Partition("alone").elr.empty());
 }
 
-// The previous leader of the quorum was already unresponsive before the new controller was elected.
-TEST_F(BrokersTest, TheConfigurationCanDisableTheCheckOfBrokerEpochs) {
+TEST_F(BrokersTest, AStaleBrokerEpochIsAcceptedOnlyWithoutTheRule) {
   kafka::BrokerHeartbeatRequest request = Request(1);
   ++request.broker_epoch;
   EXPECT_EQ(Heartbeat(request).response.error_code, kafka::ToCode(ErrorCode::kStaleBrokerEpoch));
-  cluster.config.rules.check_broker_epochs = false;
+  const WithoutRule without(RuleId::check_broker_epochs);
   EXPECT_EQ(Heartbeat(request).response.error_code, 0);
 }
 

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "broker/controller/api_error.h"
-#include "broker/controller/rules.h"
 #include "broker/metadata/image.h"
 #include "lib/kafka/format_feature.h"
 #include "lib/kafka/settings/settings.h"
@@ -31,7 +30,6 @@ struct ControllerConfig : kafka::BrokerSettings {
   // The incarnation ID and the endpoints with which this controller registers itself.
   Uuid incarnation_id;
   std::vector<metadata::ListenerEndpoint> endpoints;
-  ControllerRules rules;
   int16_t max_format_level = kafka::kMaxFormatLevel;
   bool patient_sessions = false;  // See BrokerSessions.
 };

@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "lib/base/java_text.h"
+#include "lib/base/rule.h"
 
 namespace dohle::controller {
 namespace {
@@ -48,7 +49,7 @@ ApiError CheckBrokerEpoch(const DecisionContext& context, NodeId id, BrokerEpoch
     return MakeApiError(ErrorCode::kStaleBrokerEpoch, "No broker registration found for broker id {}",
                         id.value());
   }
-  if (broker->epoch == epoch || !context.config.rules.check_broker_epochs) return ApiError();
+  if (broker->epoch == epoch || !DOHLE_RULE(check_broker_epochs)) return ApiError();
   return MakeApiError(ErrorCode::kStaleBrokerEpoch, "Expected broker epoch {}, but got broker epoch {}",
                       broker->epoch.value(), epoch.value());
 }
@@ -63,8 +64,8 @@ ElectionSettings ElectionSettingsOf(const DecisionContext& context, const TopicI
   const std::string unclean =
       EffectiveTopicConfig(context, topic.name, kUncleanElectionProperty,
                            context.config.topic_defaults.unclean_leader_election_enable ? "true" : "false");
-  return {std::max(min_isr, 1), absl::EqualsIgnoreCase(std::string(JavaTrim(unclean)), "true") ||
-                                    !context.config.rules.elect_in_sync};
+  return {std::max(min_isr, 1),
+          absl::EqualsIgnoreCase(std::string(JavaTrim(unclean)), "true") || !DOHLE_RULE(elect_in_sync)};
 }
 
 bool VisitPartitions(const DecisionContext& context,

@@ -7,6 +7,7 @@
 #include "broker/metadata/delta.h"
 #include "broker/metadata/format.h"
 #include "broker/storage/registry/disk_reserve.h"
+#include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/restore_properties.h"
 
@@ -204,7 +205,7 @@ env::Task<Status> DecisionRunner::WriteBatches(Decide decide, const std::string*
       NoteDeletions(context, changes.records, sessions_);
       permits_.OnRecords(context, changes.records);
       // Many decisions can elect a leader. The same batch records what that loses, so no failure can separate them.
-      if (config_.rules.record_election_losses)
+      if (DOHLE_RULE(record_election_losses))
         AppendLosses(context, LossesOfElections(context, changes.records), &additions);
       AppendDoubtsOfElections(context.image, changes.records, &additions);
       DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords encoded, EncodeRecords(additions));

@@ -289,7 +289,7 @@ RecordList KeyGrowthIntents::OnReport(const DecisionContext& context, KeyReport 
     if (parent == nullptr) continue;
     // A later leader may already have accepted more records of the moved keys.
     const bool leads = parent->leader == report.broker && parent->leader_epoch == barrier.leader_epoch;
-    if (!leads && context.config.rules.check_barrier_epochs) continue;
+    if (!leads) continue;
     if (const auto found = changed.find(topic->name); found != changed.end()) {
       StoreBarrier(barrier, found->second);
     } else if (auto order = image.KeyOrderOf(topic);

@@ -11,6 +11,7 @@
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/registration_fields.h"
 #include "broker/metadata/replica_sync.h"
+#include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/key_order.h"
 #include "lib/kafka/link_properties.h"
@@ -183,7 +184,7 @@ Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext
     // A process reuses the incarnation ID of a predecessor that never learned its epoch. It may have found since
     // then that records are missing.
     if (existing->fenced && request.previous_broker_epoch < 0) {
-      const bool clean = !context.config.rules.unclean_shutdown_clears_elr;
+      const bool clean = !DOHLE_RULE(unclean_shutdown_clears_elr);
       decision.more = !AppendShutdown(context, id, clean, &decision.records);
       if (decision.more) return decision;
     }
@@ -195,7 +196,7 @@ Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext
     // unclean shutdown.
     const bool same_disk =
         existing != nullptr && existing->epoch == BrokerEpoch(request.previous_broker_epoch);
-    const bool clean = same_disk || !context.config.rules.unclean_shutdown_clears_elr;
+    const bool clean = same_disk || !DOHLE_RULE(unclean_shutdown_clears_elr);
     decision.more = !AppendShutdown(context, id, clean, &decision.records);
     if (decision.more) return decision;
     broker.epoch = BrokerEpoch(context.next_offset.value());

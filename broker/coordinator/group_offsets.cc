@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/coordinator/state/group_limits.h"
+#include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {
@@ -291,7 +292,7 @@ bool GroupOffsets::KeepsImports(std::string_view topic) const {
 }
 
 void GroupOffsets::Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable) {
-  require_stable = require_stable && core_.config.transaction_rules.require_stable_offsets;
+  require_stable = require_stable && DOHLE_RULE(require_stable_offsets);
   FetchedGroup fetched_group;
   fetched_group.group_id = Own(request.group_id);
   if (const Group* group = core_.FindGroup(request.group_id)) {

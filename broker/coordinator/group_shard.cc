@@ -6,6 +6,7 @@
 #include "broker/coordinator/consumer/consumer_describe.h"
 #include "broker/coordinator/consumer/embedded_protocol.h"
 #include "broker/coordinator/state/group_limits.h"
+#include "lib/base/rule.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -355,7 +356,7 @@ Effects GroupShard::OnLoaded(Instant now) {
   std::vector<std::vector<Record>> repairs = replay_.Finish();
   core_.set_loading(false);
   for (std::vector<Record>& records : repairs) core_.AppendRecords(std::move(records));
-  if (!core_.config.transaction_rules.load_pending_offsets) core_.offsets.pending() = PendingOffsets();
+  if (!DOHLE_RULE(load_pending_offsets)) core_.offsets.pending() = PendingOffsets();
   for (const std::string& id : core_.GroupIds()) Resume(id);
   replay_.ChargeAddresses();
   growth_.OnLoaded();

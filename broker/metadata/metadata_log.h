@@ -80,8 +80,6 @@ struct MetadataLogOptions {
   // may be uncommitted. The image is valid only during the call.
   std::function<void(const MetadataImage&)> on_loaded;
   MetadataLogMetrics metrics;
-  // Tests disable a rule to show that the cluster simulation detects the resulting bug.
-  raft::RaftRules rules;
 };
 
 // The leader of the metadata quorum, as far as this node knows.

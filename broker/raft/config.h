@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "broker/raft/log_view.h"
-#include "broker/raft/rules.h"
 #include "broker/raft/types.h"
 
 namespace dohle::raft {
@@ -37,7 +36,6 @@ struct RaftConfig {
   const LogView* log = nullptr;  // The log must outlive the Raft object.
   uint64_t random_seed = 0;
   RaftTimeouts timeouts;
-  RaftRules rules;  // Only tests change the rules.
 };
 
 }  // namespace dohle::raft

@@ -1,6 +1,7 @@
 #include "broker/raft/election.h"
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::raft {
 namespace {
@@ -17,14 +18,14 @@ bool IsUpToDate(const OffsetAndEpoch& log_end, const OffsetAndEpoch& other) {
   return log_end.offset >= other.offset;
 }
 
-bool GrantsVote(const VotingState& voting_state, const VoteRequest& request, const RaftRules& rules) {
-  const bool up_to_date = !rules.log_up_to_date || IsUpToDate(request.log_end, voting_state.log_end);
+bool GrantsVote(const VotingState& voting_state, const VoteRequest& request) {
+  const bool up_to_date = !DOHLE_RULE(log_up_to_date) || IsUpToDate(request.log_end, voting_state.log_end);
   DOHLE_CHECK(!voting_state.fetched_from_leader || voting_state.role == Role::kFollower);
   // A pre-vote is rejected as long as this replica knows that a leader is alive.
   if (request.pre_vote)
     return up_to_date && voting_state.role != Role::kLeader && !voting_state.fetched_from_leader;
   const bool may_vote = voting_state.role == Role::kUnattached || voting_state.role == Role::kProspective;
-  if (!rules.one_vote_per_epoch) {
+  if (!DOHLE_RULE(one_vote_per_epoch)) {
     return up_to_date && voting_state.role != Role::kLeader && voting_state.role != Role::kResigned;
   }
   if (!may_vote) return false;

@@ -6,7 +6,6 @@
 #include <optional>
 
 #include "broker/raft/messages.h"
-#include "broker/raft/rules.h"
 #include "broker/raft/types.h"
 
 namespace dohle::raft {
@@ -26,7 +25,7 @@ struct VotingState {
 };
 
 // Returns whether a replica in the state `voting_state` grants the vote or pre-vote in `request`.
-bool GrantsVote(const VotingState& voting_state, const VoteRequest& request, const RaftRules& rules);
+bool GrantsVote(const VotingState& voting_state, const VoteRequest& request);
 
 // Returns whether a log that ends at `log_end` is at least as up to date as a log that ends at `other`.
 // Epochs are compared first, then offsets (Raft, section 5.4.1).

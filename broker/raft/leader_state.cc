@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::raft {
 
@@ -17,11 +18,11 @@ LeaderState::LeaderState(const RaftConfig& config, const Membership& membership,
 std::optional<Offset> LeaderState::Commit(Offset flushed) {
   const Offset end = config_.log->End().offset;
   DOHLE_CHECK(end >= epoch_start_);  // A leader never truncates its log.
-  const Offset own = config_.rules.count_own_flushed_only ? std::min(flushed, end) : end;
+  const Offset own = DOHLE_RULE(count_own_flushed_only) ? std::min(flushed, end) : end;
   const Offset replicated = replicas_.ReplicatedTo(own);
   // Only a record of the leader's own epoch may be committed by counting replicas (Raft, section 5.4.2). A
   // record of an older epoch can still be overwritten by a later leader, even if a majority has stored it.
-  if (replicated <= (config_.rules.commit_own_epoch ? epoch_start_ : Offset(0))) return std::nullopt;
+  if (replicated <= (DOHLE_RULE(commit_own_epoch) ? epoch_start_ : Offset(0))) return std::nullopt;
   established_ = true;
   return std::min(replicated, end);
 }
@@ -44,7 +45,7 @@ VoterChangeDecision LeaderState::ChangeVoters(const VoterChange& change, Offset 
                                               int64_t now_ms) {
   // Until this epoch has a committed record, other logs may hold an uncommitted change of an earlier leader.
   const bool busy = changes_.in_progress() || !established_ || !membership_.IsCommitted(high_watermark);
-  if (busy && config_.rules.one_change_at_a_time) return {RaftError::kRequestTimedOut};
+  if (busy && DOHLE_RULE(one_change_at_a_time)) return {RaftError::kRequestTimedOut};
   return changes_.Begin(change, replicas_, now_ms);
 }
 

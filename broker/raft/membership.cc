@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::raft {
 
@@ -27,7 +28,7 @@ bool Membership::UpdateOwnEndpoints() {
 }
 
 size_t Membership::needed() const {
-  return config_.rules.majority ? voters_.majority() : std::max<size_t>(voters_.voters.size() / 2, 1);
+  return DOHLE_RULE(majority) ? voters_.majority() : std::max<size_t>(voters_.voters.size() / 2, 1);
 }
 
 std::vector<VoterEndpoint> Membership::EndpointsOf(NodeId id) const {

@@ -4,6 +4,7 @@
 
 #include "broker/raft/divergence.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::raft {
 
@@ -128,14 +129,14 @@ VoteResponse Raft::DecideVote(const VoteRequest& request) {
   const MessageValidator::VoteCheck check = validator().CheckVote(request, epoch(), step_time_ms());
   if (!check.valid) return {check.error, {}, false};
   OnMessageFrom(request.candidate.id, step_time_ms());
-  if (request.epoch > epoch() && config().rules.leave_older_epoch) BecomeUnattached(request.epoch, kNoNode);
+  if (request.epoch > epoch() && DOHLE_RULE(leave_older_epoch)) BecomeUnattached(request.epoch, kNoNode);
   if (!membership().IsAddressedToSelf(request.voter)) return {RaftError::kInvalidVoterKey, {}, false};
 
   // The epochs differ only if a test has disabled the rule above.
   const bool same_epoch = request.epoch == epoch();
   VotingState voter{.log_end = log_end()};
   if (same_epoch) voter = {role(), knows_leader(), has_fetched(), election().voted, log_end()};
-  const bool granted = check.eligible && GrantsVote(voter, request, config().rules);
+  const bool granted = check.eligible && GrantsVote(voter, request);
   if (!granted) {
     ScheduleElectionAsRemovedVoter(request);
     ScheduleElectionAfterRestart(request);

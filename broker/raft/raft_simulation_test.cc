@@ -15,6 +15,7 @@
 #include <string>
 
 #include "broker/raft/testing/sim_cluster.h"
+#include "lib/base/testing/without_rule.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::raft {
@@ -236,8 +237,8 @@ TEST(RaftSimulation, InvariantsHoldUnderRandomFaults) {
 // Disables one safety rule. The simulation must then find a violation, which shows that it can detect bugs.
 struct DisabledRule {
   const char* of;
-  int voters;  // 0 selects a random cluster, which may include observers.
-  void (*apply)(SimOptions*);
+  int voters;                  // 0 selects a random cluster, which may include observers.
+  std::optional<RuleId> rule;  // If it is absent, the simulated driver breaks its own rule instead.
 };
 
 // The round trip takes longer than the first pre-vote round of a quorum without a leader.
@@ -261,27 +262,27 @@ class RaftRulesAreNeeded : public testing::TestWithParam<DisabledRule> {};
 TEST_P(RaftRulesAreNeeded, SimulationFindsViolationWithoutRule) {
   SimOptions options;
   options.nodes = options.voters = GetParam().voters;
-  GetParam().apply(&options);
+  options.flush_before_ack = GetParam().rule.has_value();
+  std::optional<WithoutRule> without;
+  if (GetParam().rule) without.emplace(*GetParam().rule);
   Totals totals;
   const std::optional<std::string> failure = RunSeeds(options, 1, kSeedsUntilSeen, &totals, true);
   ASSERT_TRUE(failure.has_value()) << totals.events << " events without a failure";
   fmt::print("without {}: {}\n", GetParam().of, *failure);
 }
 
-INSTANTIATE_TEST_SUITE_P(
-    Rules, RaftRulesAreNeeded,
-    testing::Values(
-        DisabledRule{"PersistVotes", 3, [](SimOptions* o) { o->rules.persist_votes = false; }},
-        DisabledRule{"LogUpToDate", 3, [](SimOptions* o) { o->rules.log_up_to_date = false; }},
-        DisabledRule{"CommitOwnEpoch", 3, [](SimOptions* o) { o->rules.commit_own_epoch = false; }},
-        DisabledRule{"OneVoteAnEpoch", 3, [](SimOptions* o) { o->rules.one_vote_per_epoch = false; }},
-        DisabledRule{"Majority", 4, [](SimOptions* o) { o->rules.majority = false; }},
-        DisabledRule{"LeaveOlderEpoch", 3, [](SimOptions* o) { o->rules.leave_older_epoch = false; }},
-        DisabledRule{"OneChangeAtATime", 0, [](SimOptions* o) { o->rules.one_change_at_a_time = false; }},
-        DisabledRule{"CountOwnFlushedOnly", 3,
-                     [](SimOptions* o) { o->rules.count_own_flushed_only = false; }},
-        DisabledRule{"FlushBeforeAck", 3, [](SimOptions* o) { o->flush_before_ack = false; }}),
-    [](const auto& rule) { return std::string(rule.param.of); });
+INSTANTIATE_TEST_SUITE_P(Rules, RaftRulesAreNeeded,
+                         testing::Values(DisabledRule{"PersistVotes", 3, RuleId::persist_votes},
+                                         DisabledRule{"LogUpToDate", 3, RuleId::log_up_to_date},
+                                         DisabledRule{"CommitOwnEpoch", 3, RuleId::commit_own_epoch},
+                                         DisabledRule{"OneVoteAnEpoch", 3, RuleId::one_vote_per_epoch},
+                                         DisabledRule{"Majority", 4, RuleId::majority},
+                                         DisabledRule{"LeaveOlderEpoch", 3, RuleId::leave_older_epoch},
+                                         DisabledRule{"OneChangeAtATime", 0, RuleId::one_change_at_a_time},
+                                         DisabledRule{"CountOwnFlushedOnly", 3,
+                                                      RuleId::count_own_flushed_only},
+                                         DisabledRule{"FlushBeforeAck", 3, std::nullopt}),
+                         [](const auto& rule) { return std::string(rule.param.of); });
 
 }  // namespace
 }  // namespace dohle::raft

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::raft {
 
@@ -193,12 +194,13 @@ void RoleMachine::BecomeResigned() {
 void RoleMachine::VoteFor(const ReplicaKey& candidate) {
   // The same candidate may ask again, and its directory id may then become known.
   const bool repeats = !election_.voted.has_value() || election_.voted->id == candidate.id;
-  DOHLE_CHECK(!is_leader() && (repeats || !config_.rules.one_vote_per_epoch));
+  DOHLE_CHECK(!is_leader());
+  if (DOHLE_RULE(one_vote_per_epoch)) DOHLE_CHECK(repeats);
   Enter<Unattached>();
   // Restart the election timer, so that this node does not compete with the candidate that it supports.
   role_deadline_ms_ = may_elect() ? now_ms_ + ElectionTimeoutMs() : INT64_MAX;
   election_.voted = candidate;
-  if (!config_.rules.persist_votes) return;
+  if (!DOHLE_RULE(persist_votes)) return;
   // If the epoch is also new, persist the epoch and the vote in one write. Disk syncs dominate the duration
   // of an election.
   for (Effect& effect : effects_) {
@@ -279,7 +281,7 @@ void RoleMachine::CommitAsLeader() {
   const std::optional<Offset> committed = leading()->Commit(flushed_);
   if (!committed.has_value()) return;
   RaiseHighWatermark(*committed);
-  DOHLE_CHECK(high_watermark_ > epoch_start_offset() || !config_.rules.commit_own_epoch);
+  if (DOHLE_RULE(commit_own_epoch)) DOHLE_CHECK(high_watermark_ > epoch_start_offset());
   if (leading()->changes().IsCommitted(high_watermark_)) EndVoterChange(RaftError::kNone);
   // A leader that removed itself resigns once the new voter set has committed the removal.
   if (!is_voter() && membership_.IsCommitted(high_watermark_)) BecomeResigned();

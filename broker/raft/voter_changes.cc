@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::raft {
 
@@ -18,7 +19,7 @@ VoterChanges::VoterChanges(const RaftConfig& config, const Membership& membershi
 }
 
 VoterChangeDecision VoterChanges::Begin(const VoterChange& change, ReplicaTracker& replicas, int64_t now_ms) {
-  DOHLE_CHECK(!in_progress() || !config_.rules.one_change_at_a_time);
+  if (DOHLE_RULE(one_change_at_a_time)) DOHLE_CHECK(!in_progress());
   VoterChangeDecision decision;
   if (const auto* add = std::get_if<AddVoterRequest>(&change)) {
     decision = Add(add->voter, replicas, now_ms);

@@ -11,14 +11,12 @@
 namespace dohle {
 namespace {
 
-archive::JournalOptions ToJournalOptions(const server::BrokerConfig& config, const std::string& cluster_id,
-                                         archive::ArchiveRules rules) {
+archive::JournalOptions ToJournalOptions(const server::BrokerConfig& config, const std::string& cluster_id) {
   return {.url = config.dohle_object_storage_url,
           .cluster_id = cluster_id,
           .owner = config.dohle_object_storage_owner.empty() ? cluster_id : config.dohle_object_storage_owner,
           .previous_owner = config.dohle_object_storage_previous_owner,
           .delete_delay = absl::Milliseconds(config.dohle_object_storage_delete_delay_ms),
-          .rules = rules,
           .backup_retention = config.dohle_backup_enable
                                   ? std::optional(absl::Milliseconds(config.dohle_backup_retention_ms))
                                   : std::nullopt,
@@ -42,12 +40,11 @@ StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenObjectStore(env::Env& e
                                   .connect = platform.connect});
 }
 
-ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::string& cluster_id,
-                           archive::ArchiveRules rules)
+ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::string& cluster_id)
     : config_(components.live_config.startup_config().config),
       metadata_log_(components.metadata_log),
       store_(archive::CountRequests(components.store, components.registry)),
-      journal_(ToJournalOptions(config_, cluster_id, rules), *store_, metadata_log_, env),
+      journal_(ToJournalOptions(config_, cluster_id), *store_, metadata_log_, env),
       link_(kafka::PrivateApi::kCatalog, components.services, config_, env),
       catalog_(config_.node_id, std::bind_front(&PrivateLink::Send, &link_), env,
                std::bind_front(&ArchivePlane::RecordUploads<archive::LogChange>, this)) {
@@ -61,7 +58,6 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
   reading.max_bytes_per_second = [&live] {
     return static_cast<double>(live.Current()->config.remote_log_manager_fetch_max_bytes_per_second);
   };
-  reading.rules = rules;
   reader_.emplace(env, *store_, catalog_, reading);
 
   archive::TieringOptions options;
@@ -72,7 +68,6 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
   options.copy_rate = [&live] {
     return static_cast<double>(live.Current()->config.remote_log_manager_copy_max_bytes_per_second);
   };
-  options.rules = rules;
   options.write_checkpoints =
       std::bind_front(&replica::LogDirectories::TryWriteCheckpoints, &components.directories);
   options.stored_losses = [&cache = metadata_log_.cache()](const TopicId& topic, PartitionIndex partition) {

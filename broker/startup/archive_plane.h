@@ -47,8 +47,7 @@ class ArchivePlane {
   };
 
   // `env` connects to the controllers, and must outlive this object.
-  ArchivePlane(env::Env& env, Components components, const std::string& cluster_id,
-               archive::ArchiveRules rules);
+  ArchivePlane(env::Env& env, Components components, const std::string& cluster_id);
 
   // Registers with the metadata log. Call it after the ReplicaSet and the controller have registered.
   void Subscribe();

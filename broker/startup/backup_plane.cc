@@ -6,7 +6,7 @@
 
 namespace dohle {
 
-BackupPlane::BackupPlane(env::Env& env, Components components, archive::ArchiveRules rules)
+BackupPlane::BackupPlane(env::Env& env, Components components)
     : metadata_log_(components.metadata_log),
       catalog_(components.archive_plane.catalog()),
       leader_({.interval = absl::Milliseconds(components.config.dohle_backup_interval_ms),
@@ -20,7 +20,6 @@ BackupPlane::BackupPlane(env::Env& env, Components components, archive::ArchiveR
   archive::BackupOptions options;
   options.consume_quota =
       std::bind_front(&archive::Tiering::ConsumeCopyQuota, components.archive_plane.tiering());
-  options.rules = rules;
   options.stored_losses = components.archive_plane.tiering()->options().stored_losses;
   options.report_loss = components.archive_plane.tiering()->options().report_loss;
   // With a short window, the default ages would keep removed records in the bucket for many windows.
@@ -38,7 +37,6 @@ BackupPlane::BackupPlane(env::Env& env, Components components, archive::ArchiveR
       .catalog = catalog_,
       .partitions = components.partitions,
       .metrics = metrics_,
-      .rules = rules,
       .retention =
           [live = &components.live_config] {
             return archive::RetentionDefaults::Of(live->Current()->config.topic_defaults);

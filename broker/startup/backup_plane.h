@@ -28,7 +28,7 @@ class BackupPlane {
   };
 
   // `env` connects to the controllers, and must outlive this object.
-  BackupPlane(env::Env& env, Components components, archive::ArchiveRules rules);
+  BackupPlane(env::Env& env, Components components);
 
   // Each of these methods must be called after the ArchivePlane's method of the same name, and has the same
   // contract.

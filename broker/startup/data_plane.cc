@@ -11,12 +11,10 @@
 
 namespace dohle {
 
-DataPlane::DataPlane(env::Env& env, Components components, const Uuid& incarnation_id,
-                     replica::ReplicationRules rules)
+DataPlane::DataPlane(env::Env& env, Components components, const Uuid& incarnation_id)
     : env_(env), components_(components), config_(components.live_config.startup_config().config) {
   replication_ = server::MakeReplicationContext(env_, config_, components_.metadata, components_.metrics,
                                                 &components_.isr_updates);
-  replication_.rules = rules;
   // A hanging disk can keep a broker from learning that it is fenced. With acks=all, its followers protect it
   // from acknowledging records that the new leader lacks.
   replication_.may_be_deposed = [&progress = components_.progress](bool acks_all) {

@@ -39,8 +39,7 @@ class DataPlane {
   };
 
   // `incarnation_id` is the id with which this process registers. `env` must outlive this object.
-  DataPlane(env::Env& env, Components components, const Uuid& incarnation_id,
-            replica::ReplicationRules rules);
+  DataPlane(env::Env& env, Components components, const Uuid& incarnation_id);
 
   const replica::PartitionRegistry& partitions() const { return partitions_; }
   const replica::ReplicationContext& replication() const { return replication_; }

@@ -10,12 +10,6 @@ const server::BrokerConfig& StartupConfigOf(const GroupPlane::Components& compon
   return components.live_config.startup_config().config;
 }
 
-coordinator::GroupConfig WithRules(coordinator::GroupConfig config, const SafetyRules& rules) {
-  config.transaction_rules = rules.transactions;
-  config.consumer_rules = rules.consumer_groups;
-  return config;
-}
-
 std::function<void(coordinator::GroupType, absl::Duration)> RebalanceRecorder(
     const server::ServerMetrics& metrics) {
   return [classic = metrics.classic_rebalance_time_us, consumer = metrics.consumer_rebalance_time_us](
@@ -29,14 +23,13 @@ std::function<void(coordinator::GroupType, absl::Duration)> RebalanceRecorder(
 
 }  // namespace
 
-GroupPlane::GroupPlane(env::Env& env, Components components, const Uuid& incarnation_id,
-                       const SafetyRules& rules)
+GroupPlane::GroupPlane(env::Env& env, Components components, const Uuid& incarnation_id)
     : log(components.partitions, components.topic_metrics, env.clock, env.blocking_pool,
           server::kConsumerOffsetsTopic),
       topics(components.cache, components.leaders),
       consumer_metadata(components.cache,
                         [live = &components.live_config] { return live->Current()->config.group_protocols; }),
-      groups(WithRules(ToGroupConfig(StartupConfigOf(components)), rules),
+      groups(ToGroupConfig(StartupConfigOf(components)),
              {env.clock, env.random, env.blocking_pool, log, topics, env.executors, &consumer_metadata,
               RebalanceRecorder(components.server_metrics), components.gate, components.share_persister,
               components.restore_barrier}),

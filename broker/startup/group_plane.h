@@ -8,7 +8,6 @@
 #include "broker/server/adapters/internal_topic_log.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/participant/marker_writer.h"
-#include "broker/startup/safety_rules.h"
 #include "lib/env/env.h"
 
 namespace dohle {
@@ -29,7 +28,7 @@ struct GroupPlane {
   };
 
   // `incarnation_id` is the id with which this process registers. `env` must outlive this object.
-  GroupPlane(env::Env& env, Components components, const Uuid& incarnation_id, const SafetyRules& rules);
+  GroupPlane(env::Env& env, Components components, const Uuid& incarnation_id);
 
   server::InternalTopicLog log;
   server::ImageTopicLookup topics;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/controller/key_growth.h"
+#include "lib/base/rule.h"
 
 namespace dohle {
 namespace {
@@ -52,7 +53,7 @@ void GrowthPlane::Stop() {
 
 env::Task<void> GrowthPlane::RefreshClients(TopicId topic, bool keeps_key_order) const {
   const server::KafkaServer* server = components_.listeners.kafka_server();
-  if (server == nullptr || !components_.refreshes_clients) co_return;
+  if (server == nullptr || !DOHLE_RULE(refresh_clients)) co_return;
   int rank = 0;
   bool is_last = true;
   for (const auto& [id, broker] : image_->cluster.brokers) {

@@ -29,7 +29,6 @@ class GrowthPlane : public metadata::MetadataPublisher {
     server::GrownTopicReaders& readers;
     const Listeners& listeners;
     server::PrivateServices& services;
-    bool refreshes_clients = true;  // See ReplicationRules::refresh_clients.
   };
 
   // `env` connects to the controllers, and must outlive this object.

@@ -7,6 +7,7 @@
 #include "broker/archive/history/loss_points.h"
 #include "broker/controller/losses.h"
 #include "broker/metadata/losses.h"
+#include "lib/base/rule.h"
 #include "lib/base/text_list.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
@@ -62,7 +63,7 @@ env::Task<void> LossPlane::ReportLoop(env::RunningTasks::Hold) {
       (void)co_await stop_.SleepFor(kLossCheckInterval);
       // The last check stores the losses that were reported just before the shutdown.
       losses = co_await components_.watcher.Check();
-      reporting_ = !losses.empty() && components_.reports;
+      reporting_ = !losses.empty() && DOHLE_RULE(report_found_losses);
     }
     if (reporting_) co_await Report(std::move(losses));
     reporting_ = false;

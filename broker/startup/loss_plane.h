@@ -25,7 +25,6 @@ class LossPlane {
     server::PrivateServices& services;
     // It is null without a backup. Otherwise, the active controller adds a restore point to each loss.
     object_store::ObjectStore* backup_store = nullptr;
-    bool reports = true;  // See ReplicationRules::report_found_losses.
   };
 
   // `env` connects to the controllers, and must outlive this object.

@@ -65,8 +65,7 @@ StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenRestoreStore(
   return object_store::Open(env, RestoreStoreOptions(config, config.config.dohle_restore_url, platform));
 }
 
-RestorePlane::RestorePlane(env::Env& env, Components components, const std::string& cluster_id,
-                           archive::ArchiveRules rules)
+RestorePlane::RestorePlane(env::Env& env, Components components, const std::string& cluster_id)
     : metadata_log_(components.metadata_log),
       config_(components.config),
       platform_(components.platform),
@@ -97,7 +96,6 @@ RestorePlane::RestorePlane(env::Env& env, Components components, const std::stri
   options.retention = [live = &components.live_config] {
     return archive::RetentionDefaults::Of(live->Current()->config.topic_defaults);
   };
-  options.rules = rules;
   restorer_.emplace(std::move(options), env, components.partitions, components.groups);
 }
 

@@ -40,8 +40,7 @@ class RestorePlane {
   };
 
   // `env` connects to the controllers, and must outlive this object.
-  RestorePlane(env::Env& env, Components components, const std::string& cluster_id,
-               archive::ArchiveRules rules);
+  RestorePlane(env::Env& env, Components components, const std::string& cluster_id);
 
   // Registers with the metadata log, and starts the components. Call it after the ReplicaSet has registered.
   void Start();

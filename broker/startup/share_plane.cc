@@ -32,8 +32,7 @@ env::Task<void> PruneShareStateLog(const replica::PartitionRegistry* partitions,
 
 }  // namespace
 
-SharePlane::SharePlane(env::Env& env, Components components, const Uuid& incarnation_id,
-                       share::DeliveryRules rules)
+SharePlane::SharePlane(env::Env& env, Components components, const Uuid& incarnation_id)
     : components_(components),
       config_(components.config.startup_config()),
       partitions_(config_.config.node_id, components.partitions, components.metadata),
@@ -62,7 +61,6 @@ SharePlane::SharePlane(env::Env& env, Components components, const Uuid& incarna
                       dead_letters_,
                       std::bind_front(&server::FindOffsetOfTime, partitions_, std::ref(components.workers),
                                       std::cref(env.clock)),
-                      rules,
                       std::min(server::ShareLeaderContext::kDefaultMaxMemoryBytes,
                                config_.config.max_state_budget_bytes)},
       sessions_(std::make_shared<server::ShareSessions>(

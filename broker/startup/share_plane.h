@@ -28,7 +28,7 @@ class SharePlane : public metadata::MetadataPublisher {
 
   // `env` must connect to the inter-broker listener, and must outlive this object. `incarnation_id` is the id with
   // which this process registers.
-  SharePlane(env::Env& env, Components components, const Uuid& incarnation_id, share::DeliveryRules rules);
+  SharePlane(env::Env& env, Components components, const Uuid& incarnation_id);
 
   coordinator::ShareCoordinator& coordinator() { return coordinator_; }
   share::SharePersister& persister() { return persister_; }

@@ -1,7 +1,6 @@
 // Creates and owns the components with which a broker's partitions and groups take part in transactions.
 #pragma once
 
-#include "broker/replica/isr/rules.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/participant/marker_writer.h"
 #include "broker/server/participant/transaction_verifier.h"
@@ -13,8 +12,7 @@ struct TransactionParticipant {
   TransactionParticipant(env::Env& env, const server::LiveConfig& live_config,
                          const metadata::MetadataCache& metadata,
                          coordinator::TransactionCoordinator& coordinator,
-                         const server::MarkerWriter& markers, metrics::Registry& registry,
-                         const replica::ReplicationRules& rules);
+                         const server::MarkerWriter& markers, metrics::Registry& registry);
 
   server::RoutingCoordinatorClient coordinators;
   server::TransactionVerifier verifier;

@@ -19,12 +19,10 @@ server::MarkerChannel::Options ToMarkerChannelOptions(const TransactionPlane::Co
           }};
 }
 
-coordinator::TransactionConfig ToTransactionConfig(const server::BrokerConfig& settings,
-                                                   coordinator::TransactionRules rules) {
+coordinator::TransactionConfig ToTransactionConfig(const server::BrokerConfig& settings) {
   coordinator::TransactionConfig config{settings};
   config.max_bytes = std::min(config.max_bytes, static_cast<size_t>(settings.max_state_budget_bytes));
   config.max_bytes_per_address = config.max_bytes / 2;
-  config.rules = rules;
   return config;
 }
 
@@ -35,13 +33,12 @@ ProducerId FirstProducerId(const metadata::MetadataImage& image) {
 
 }  // namespace
 
-TransactionPlane::TransactionPlane(env::Env& env, Components components, const Uuid& incarnation_id,
-                                   coordinator::TransactionRules rules)
+TransactionPlane::TransactionPlane(env::Env& env, Components components, const Uuid& incarnation_id)
     : log_(components.partitions, components.topic_metrics, env.clock, env.blocking_pool,
            kafka::kTransactionStateTopic),
       topics_(components.metadata),
       markers_(ToMarkerChannelOptions(components), env, components.metadata),
-      coordinator_(ToTransactionConfig(components.config, rules),
+      coordinator_(ToTransactionConfig(components.config),
                    {env.clock, env.blocking_pool, log_, topics_, markers_,
                     [ids = &components.producer_ids] { return ids->Next(); },
                     [cache = &components.metadata] {

@@ -30,8 +30,7 @@ class TransactionPlane {
 
   // `env` must connect to the inter-broker listener, and must outlive this object. `incarnation_id` is the id
   // with which this process registers.
-  TransactionPlane(env::Env& env, Components components, const Uuid& incarnation_id,
-                   coordinator::TransactionRules rules);
+  TransactionPlane(env::Env& env, Components components, const Uuid& incarnation_id);
 
   coordinator::TransactionCoordinator& coordinator() { return coordinator_; }
   // Returns the publisher, which must be added after the one that updates the replicas.

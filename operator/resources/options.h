@@ -23,17 +23,6 @@ struct OperatorPods {
   bool operator==(const OperatorPods&) const = default;
 };
 
-// Switches for rules that protect applications and their records. No flag or setting changes them. The simulated product
-// disables one at a time, to prove that it detects the resulting fault (tests/product/README.md).
-struct OperatorRules {
-  bool claim_finalizers = true;        // A finalizer keeps a deleted claim until its data is safe.
-  bool never_start_empty = true;       // The only node of a Cluster that has served founds no new quorum.
-  bool show_losses = true;             // The status shows the unacknowledged losses.
-  bool name_foreign_throttles = true;  // The status names the throttles of other tools that slow a copy down.
-  bool review_growth = true;  // A topic that a Kafka Streams application reads grows only with an approval.
-  bool operator==(const OperatorRules&) const = default;
-};
-
 struct Options {
   std::string broker_image = "dohle-broker:latest";  // The image for Clusters that name none.
   Addressing addressing = Addressing::kDns;
@@ -41,7 +30,6 @@ struct Options {
   // If it is unset, NetworkPolicies open the ports that the operator needs to all peers.
   std::optional<OperatorPods> operator_pods = std::nullopt;
   std::string data_directory = "";  // The absolute path of local mode's state. It is empty on Kubernetes.
-  OperatorRules rules = {};
   bool operator==(const Options&) const = default;
 };
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
+#include "lib/base/rule.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/link_config.h"
 #include "operator/resources/names.h"
@@ -250,7 +251,7 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
   if (IsFounder(subject, member)) {
     // Once the quorum has formed, an empty volume means a lost disk. The node must then join with a new directory
     // id. Even the only node must not found another quorum, because it would serve an empty cluster.
-    const bool founds_again = !subject.options.rules.never_start_empty && subject.members.size() == 1;
+    const bool founds_again = !DOHLE_RULE(never_start_empty) && subject.members.size() == 1;
     pod.body["metadata"]["annotations"][std::string(kInitialControllersAnnotation)] =
         subject.quorum.formed && !founds_again ? "" : InitialControllers(subject);
   }

@@ -20,7 +20,7 @@ dohle_library(product_cluster PROFILE operator_unoptimised
 
 dohle_test(product_test
   SRCS extensions.cc promises/checker_test.cc promises/link_checker_test.cc promises/random_test.cc
-    promises/reverted_fixes_test.cc promises/rule_switches.cc scenario_test.cc script_test.cc
+    promises/reverted_fixes_test.cc scenario_test.cc script_test.cc
   DEPS product_cluster product_promises product_world sim_allocator
   LABELS sim
   TIMEOUT 10800)

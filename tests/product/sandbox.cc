@@ -128,8 +128,8 @@ Status Sandbox::StartProgram() {
   constexpr std::string_view kFormatTag = ":format-";
   if (const size_t tag = image.find(kFormatTag); tag != std::string::npos)
     config.max_format_level = ParseNumber<int16_t>(image.substr(tag + kFormatTag.size())).value_or(0);
-  program_->broker = std::make_unique<BrokerProcess>(
-      own, *std::move(program_->config), name_.name, [this] { Terminate(); }, surroundings_.rules);
+  program_->broker =
+      std::make_unique<BrokerProcess>(own, *std::move(program_->config), name_.name, [this] { Terminate(); });
   Broker& broker = program_->broker->broker();
   broker.SetPlatform(platform);
   program_->stop = [&broker] { return broker.StopAsync(); };

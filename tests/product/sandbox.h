@@ -21,7 +21,6 @@ struct Surroundings {
   ApiServer& api;
   Network& network;
   object_store::SimBucket& bucket;
-  const SafetyRules& rules;
   std::function<void(std::string_view text)> note;
 };
 

@@ -4,7 +4,6 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "broker/startup/safety_rules.h"
 #include "lib/env/run_and_wait.h"
 #include "lib/http/http_client.h"
 #include "operator/api/cluster.h"
@@ -52,12 +51,10 @@ struct World::Parts {
   std::vector<std::function<void(const Fault&, bool)>> fault_observers;
   std::vector<Event> events;
   Status failure;
-  SafetyRules rules;
   object_store::SimBucket bucket{sim};
   ApiServer api{sim};
   Network network{sim, api, bucket};
-  const Surroundings surroundings{sim,    api,   network,
-                                  bucket, rules, [this](std::string_view text) { Note(text); }};
+  const Surroundings surroundings{sim, api, network, bucket, [this](std::string_view text) { Note(text); }};
   Machines machines{surroundings};
   ControlPlane control_plane{surroundings, machines};
   OperatorProcess process{surroundings};
@@ -232,8 +229,6 @@ local::ApiStore& World::store() { return parts_->api.store(); }
 tests::FaultyClient& World::operator_client() { return parts_->process.client(); }
 
 resources::Options& World::operator_options() { return parts_->process.options(); }
-
-SafetyRules& World::safety_rules() { return parts_->rules; }
 
 env::Env& World::ClientEnv(const std::string& name) {
   Parts::Client& client = parts_->clients[name];

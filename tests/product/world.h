@@ -27,7 +27,6 @@
 #include "tests/product/service_routes.h"
 
 namespace dohle {
-struct SafetyRules;
 namespace resources {
 struct Options;
 }
@@ -181,9 +180,8 @@ class World {
   ServiceRoutes& routes();
   // The faults of the API server replace the client's own ones when they begin or end.
   tests::FaultyClient& operator_client();
-  // A change of these two applies to the operators and the brokers that start afterwards.
+  // A change of these options applies to the operators that start afterwards.
   resources::Options& operator_options();
-  SafetyRules& safety_rules();
 
   // --- Clients and commands
 

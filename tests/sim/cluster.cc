@@ -173,9 +173,8 @@ void Cluster::Start(size_t i) {
   member.failed = std::make_shared<bool>(false);
   server::LoadedConfig config = Config(i);
   config.config.max_format_level = member.max_format_level;
-  member.broker = std::make_unique<Broker>(
-      env, std::move(config), member.node->name(),
-      [failed = member.failed](const Status&) { *failed = true; }, options_.rules);
+  member.broker = std::make_unique<Broker>(env, std::move(config), member.node->name(),
+                                           [failed = member.failed](const Status&) { *failed = true; });
   if (bucket_) member.broker->SetObjectStore(bucket_->NewClient(host(i)));
   if (options_.restore_bucket) member.broker->SetRestoreStore(options_.restore_bucket->NewClient(host(i)));
   member.start_at.reset();

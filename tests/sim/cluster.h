@@ -41,7 +41,6 @@ struct ClusterOptions {
   // Clusters in one world need different names, from which their hosts are named, and different ids.
   std::string name = "broker";
   std::string cluster_id = "c2ltdWxhdGVkY2x1c3RlcgA";
-  SafetyRules rules;
   // The nodes that set broker.session.timeout.ms, and so act like Apache Kafka.
   std::set<size_t> without_pings;
   server::ConfigMap properties;  // Further broker properties, which override those of the simulation.

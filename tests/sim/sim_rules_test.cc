@@ -9,9 +9,11 @@
 #include <cstdlib>
 #include <string>
 
-#include "broker/startup/safety_rules.h"
+#include "absl/strings/ascii.h"
 #include "lib/base/log.h"
 #include "lib/base/testing/test_sanitized.h"
+#include "lib/base/testing/without_rule.h"
+#include "lib/base/text_list.h"
 #include "tests/sim/backup/scenario.h"
 #include "tests/sim/compaction/scenario.h"
 #include "tests/sim/groups/scenario.h"
@@ -30,9 +32,8 @@ constexpr double kMaxSeconds = kSanitized ? 1200 : 60;
 constexpr double kMaxSecondsOnDemand = 20 * kMaxSeconds;
 
 struct DisabledRule {
-  const char* name;
+  RuleId rule;
   int nodes;
-  SafetyRules rules;
   decltype(&RunSeed) run = &RunSeed;  // The workload that needs the rule.
 };
 
@@ -47,13 +48,13 @@ class MutationTest : public testing::TestWithParam<DisabledRule> {
 void Search(const DisabledRule& disabled_rule, double max_seconds) {
   ClusterOptions options;
   options.nodes = disabled_rule.nodes;
-  options.rules = disabled_rule.rules;
+  const WithoutRule without(disabled_rule.rule);
   const double began = ProcessorSeconds();
   for (uint64_t seed = 1;; ++seed) {
     const RunResult result = disabled_rule.run(seed, options, QuietPeriods::kNever);
     const double seconds = ProcessorSeconds() - began;
     ASSERT_LT(seconds, max_seconds) << "No violation was found in time without the rule "
-                                    << disabled_rule.name << " in " << seed << " seeds";
+                                    << NameOfRule(disabled_rule.rule) << " in " << seed << " seeds";
     if (result.violations.empty()) continue;
     fmt::print("found by seed {} after {:.1f} s: {}\n", seed, seconds, result.violations.front());
     return;
@@ -62,88 +63,71 @@ void Search(const DisabledRule& disabled_rule, double max_seconds) {
 
 TEST_P(MutationTest, SimulationDetectsDisabledRule) { Search(GetParam(), kMaxSeconds); }
 
+// Returns the name of the rule in the style of a test's name, such as "JoinCaughtUp".
 std::string NameOf(const testing::TestParamInfo<DisabledRule>& disabled_rule) {
-  return disabled_rule.param.name;
+  std::string name;
+  for (const std::string_view word : NonEmptyParts(NameOfRule(disabled_rule.param.rule), '_'))
+    name += fmt::format("{}{}", absl::ascii_toupper(word.front()), word.substr(1));
+  return name;
 }
 
 INSTANTIATE_TEST_SUITE_P(
     Found, MutationTest,
-    testing::Values(
-        DisabledRule{"HighWatermarkWaits", 3, {.replication = {.high_watermark_waits = false}}},
-        DisabledRule{"ReadBelowHighWatermark", 3, {.replication = {.read_below_high_watermark = false}}},
-        DisabledRule{"CheckSequences", 1, {.replication = {.check_sequences = false}}},
-        DisabledRule{"FlushBeforeResponse", 1, {.replication = {.flush_before_response = false}}},
-        DisabledRule{"ElectInSync", 3, {.controller = {.elect_in_sync = false}}},
-        DisabledRule{"FindDivergence", 3, {.replication = {.find_divergence = false}}},
-        DisabledRule{"MinInSyncReplicas", 3, {.replication = {.min_in_sync_replicas = false}}},
-        DisabledRule{"JoinCaughtUp", 3, {.replication = {.join_caught_up = false}}},
-        DisabledRule{"UncleanShutdownClearsElr", 3, {.controller = {.unclean_shutdown_clears_elr = false}}},
-        DisabledRule{"Majority", 4, {.quorum = {.majority = false}}}),
+    testing::Values(DisabledRule{RuleId::high_watermark_waits, 3},
+                    DisabledRule{RuleId::read_below_high_watermark, 3},
+                    DisabledRule{RuleId::check_sequences, 1}, DisabledRule{RuleId::flush_before_response, 1},
+                    DisabledRule{RuleId::elect_in_sync, 3}, DisabledRule{RuleId::find_divergence, 3},
+                    DisabledRule{RuleId::min_in_sync_replicas, 3}, DisabledRule{RuleId::join_caught_up, 3},
+                    DisabledRule{RuleId::unclean_shutdown_clears_elr, 3}, DisabledRule{RuleId::majority, 4}),
     NameOf);
 
-DisabledRule TransactionRule(const char* name, SafetyRules rules) {
-  return {name, 3, rules, &RunTransactionSeed};
-}
+DisabledRule TransactionRule(RuleId rule) { return {rule, 3, &RunTransactionSeed}; }
 
-INSTANTIATE_TEST_SUITE_P(
-    Transactions, MutationTest,
-    testing::Values(
-        TransactionRule("FenceOldEpochs", {.transactions = {.fence_old_epochs = false}}),
-        TransactionRule("RetryMarkers", {.transactions = {.retry_markers = false}}),
-        TransactionRule("ResendMarkersAfterLoad", {.transactions = {.resend_markers_after_load = false}}),
-        TransactionRule("AbortOnTimeout", {.transactions = {.abort_on_timeout = false}}),
-        TransactionRule("RequireStableOffsets", {.transactions = {.require_stable_offsets = false}}),
-        TransactionRule("LoadPendingOffsets", {.transactions = {.load_pending_offsets = false}}),
-        TransactionRule("VerifyTransactions", {.replication = {.verify_transactions = false}}),
-        TransactionRule("CheckVerificationGuard", {.replication = {.check_verification_guard = false}}),
-        TransactionRule("ReadBelowLastStableOffset",
-                        {.replication = {.read_below_last_stable_offset = false}}),
-        TransactionRule("ListAbortedTransactions", {.replication = {.list_aborted_transactions = false}})),
-    NameOf);
-
-INSTANTIATE_TEST_SUITE_P(
-    Compaction, MutationTest,
-    testing::Values(DisabledRule{
-        "RebuildStaleFollowers", 3, {.replication = {.rebuild_stale_followers = false}}, &RunCompactionSeed}),
-    NameOf);
-
-DisabledRule GroupRule(const char* name, coordinator::ConsumerGroupRules rules) {
-  return {name, 1, {.consumer_groups = rules}, &RunGroupSeed};
-}
-
-INSTANTIATE_TEST_SUITE_P(Groups, MutationTest,
-                         testing::Values(GroupRule("WaitForRevocation", {.wait_for_revocation = false}),
-                                         GroupRule("ValidateCommits", {.validate_commits = false}),
-                                         GroupRule("ExpireSessions", {.expire_sessions = false}),
-                                         GroupRule("ExpireRevocations", {.expire_revocations = false}),
-                                         GroupRule("NoticeTopicChanges", {.notice_topic_changes = false})),
+INSTANTIATE_TEST_SUITE_P(Transactions, MutationTest,
+                         testing::Values(TransactionRule(RuleId::fence_old_epochs),
+                                         TransactionRule(RuleId::retry_markers),
+                                         TransactionRule(RuleId::resend_markers_after_load),
+                                         TransactionRule(RuleId::abort_on_timeout),
+                                         TransactionRule(RuleId::require_stable_offsets),
+                                         TransactionRule(RuleId::load_pending_offsets),
+                                         TransactionRule(RuleId::verify_transactions),
+                                         TransactionRule(RuleId::check_verification_guard),
+                                         TransactionRule(RuleId::read_below_last_stable_offset),
+                                         TransactionRule(RuleId::list_aborted_transactions)),
                          NameOf);
 
-DisabledRule ShareRule(const char* name, share::DeliveryRules rules) {
-  return {name, 1, {.share_delivery = rules}, &RunShareSeed};
-}
+INSTANTIATE_TEST_SUITE_P(Compaction, MutationTest,
+                         testing::Values(DisabledRule{RuleId::rebuild_stale_followers, 3,
+                                                      &RunCompactionSeed}),
+                         NameOf);
 
-INSTANTIATE_TEST_SUITE_P(
-    Shares, MutationTest,
-    testing::Values(ShareRule("KeepUnfinishedRecords", {.keep_unfinished_records = false}),
-                    ShareRule("LockAcquiredRecords", {.lock_acquired_records = false}),
-                    ShareRule("StoreBeforeConfirming", {.store_before_confirming = false}),
-                    ShareRule("PersistStartOffset", {.persist_start_offset = false})),
-    NameOf);
+DisabledRule GroupRule(RuleId rule) { return {rule, 1, &RunGroupSeed}; }
 
-DisabledRule ArchiveRule(const char* name, archive::ArchiveRules rules) {
-  return {name, 3, {.archive = rules}, &RunTieringSeed};
-}
+INSTANTIATE_TEST_SUITE_P(Groups, MutationTest,
+                         testing::Values(GroupRule(RuleId::wait_for_revocation),
+                                         GroupRule(RuleId::validate_commits),
+                                         GroupRule(RuleId::expire_sessions),
+                                         GroupRule(RuleId::expire_revocations),
+                                         GroupRule(RuleId::notice_topic_changes)),
+                         NameOf);
+
+DisabledRule ShareRule(RuleId rule) { return {rule, 1, &RunShareSeed}; }
+
+INSTANTIATE_TEST_SUITE_P(Shares, MutationTest,
+                         testing::Values(ShareRule(RuleId::keep_unfinished_records),
+                                         ShareRule(RuleId::lock_acquired_records),
+                                         ShareRule(RuleId::store_before_confirming),
+                                         ShareRule(RuleId::persist_start_offset)),
+                         NameOf);
+
+DisabledRule ArchiveRule(RuleId rule) { return {rule, 3, &RunTieringSeed}; }
 
 INSTANTIATE_TEST_SUITE_P(
     Tiering, MutationTest,
-    testing::Values(ArchiveRule("DropOnlyCommitted", {.drop_only_committed = false}),
-                    ArchiveRule("UploadOnlyStable", {.upload_only_stable = false}),
-                    ArchiveRule("VerifyDownloads", {.verify_downloads = false}),
-                    ArchiveRule("VerifyBeforeMove", {.verify_before_move = false}),
-                    ArchiveRule("ReadBackDoubtfulCommit", {.read_back_doubtful_commit = false}),
-                    ArchiveRule("RefuseCollectedChunks", {.refuse_collected_chunks = false}),
-                    ArchiveRule("CollectOrphans", {.collect_orphans = false})),
+    testing::Values(ArchiveRule(RuleId::drop_only_committed), ArchiveRule(RuleId::upload_only_stable),
+                    ArchiveRule(RuleId::verify_downloads), ArchiveRule(RuleId::verify_before_move),
+                    ArchiveRule(RuleId::read_back_doubtful_commit),
+                    ArchiveRule(RuleId::refuse_collected_chunks), ArchiveRule(RuleId::collect_orphans)),
     NameOf);
 
 // Few faults prevent complete points for longer than the usual window.
@@ -152,30 +136,22 @@ RunResult RunWithShortWindow(uint64_t seed, ClusterOptions options, QuietPeriods
   return RunBackupSeed(seed, std::move(options), quiet);
 }
 
-DisabledRule BackupRule(const char* name, archive::ArchiveRules rules, int nodes = 3) {
-  return {name, nodes, {.archive = rules}, &RunBackupSeed};
-}
+DisabledRule BackupRule(RuleId rule, int nodes = 3) { return {rule, nodes, &RunBackupSeed}; }
 
 INSTANTIATE_TEST_SUITE_P(
     Backup, MutationTest,
-    testing::Values(BackupRule("PauseCoordinators", {.pause_coordinators = false}, /*nodes=*/1),
-                    BackupRule("TieringWaitsForRestore", {.tiering_waits_for_restore = false}),
-                    BackupRule("RestoreEndsTransactions", {.restore_ends_transactions = false}),
-                    BackupRule("RestoreCommitsDecided", {.restore_commits_decided = false}, /*nodes=*/1),
-                    BackupRule("RestoreClampsOffsets", {.restore_clamps_offsets = false}),
-                    BackupRule("SampleOnlySettled", {.sample_only_settled = false}),
-                    BackupRule("BackupOnlyDense", {.backup_only_dense = false}),
-                    BackupRule("RefusedBackupIsStale", {.refused_backup_is_stale = false}),
-                    BackupRule("UncoveredBackupIsStale", {.uncovered_backup_is_stale = false}),
-                    BackupRule("CollectOutsideWindow", {.collect_outside_window = false}),
-                    DisabledRule{"WindowKeepsLastComplete",
-                                 3,
-                                 {.archive = {.window_keeps_last_complete = false}},
-                                 &RunWithShortWindow},
-                    BackupRule("WindowKeepsHeldPoints", {.window_keeps_held_points = false}),
-                    BackupRule("WindowKeepsResetSource", {.window_keeps_reset_source = false}),
+    testing::Values(BackupRule(RuleId::pause_coordinators, /*nodes=*/1),
+                    BackupRule(RuleId::tiering_waits_for_restore),
+                    BackupRule(RuleId::restore_ends_transactions),
+                    BackupRule(RuleId::restore_commits_decided, /*nodes=*/1),
+                    BackupRule(RuleId::restore_clamps_offsets), BackupRule(RuleId::sample_only_settled),
+                    BackupRule(RuleId::backup_only_dense), BackupRule(RuleId::refused_backup_is_stale),
+                    BackupRule(RuleId::uncovered_backup_is_stale), BackupRule(RuleId::collect_outside_window),
+                    DisabledRule{RuleId::window_keeps_last_complete, 3, &RunWithShortWindow},
+                    BackupRule(RuleId::window_keeps_held_points),
+                    BackupRule(RuleId::window_keeps_reset_source),
 
-                    BackupRule("CollectOrphans", {.collect_orphans = false})),
+                    BackupRule(RuleId::collect_orphans)),
     NameOf);
 
 // The simulation has not detected the absence of these rules yet, so the search runs only on request.
@@ -187,17 +163,13 @@ TEST_P(UndetectedMutationTest, SimulationDetectsDisabledRule) {
   Search(GetParam(), kMaxSecondsOnDemand);
 }
 
-INSTANTIATE_TEST_SUITE_P(
-    Sought, UndetectedMutationTest,
-    testing::Values(DisabledRule{"CheckBrokerEpochs",
-                                 3,
-                                 {.controller = {.check_broker_epochs = false},
-                                  .replication = {.check_broker_epochs = false}}},
-                    BackupRule("SnapshotWaitsForCut", {.snapshot_waits_for_cut = false}, /*nodes=*/1),
-                    BackupRule("ResetCutsChunks", {.reset_cuts_chunks = false}, /*nodes=*/1),
-                    DisabledRule{"OneVotePerEpoch", 3, {.quorum = {.one_vote_per_epoch = false}}},
-                    DisabledRule{"PersistVotes", 3, {.quorum = {.persist_votes = false}}}),
-    NameOf);
+INSTANTIATE_TEST_SUITE_P(Sought, UndetectedMutationTest,
+                         testing::Values(DisabledRule{RuleId::check_broker_epochs, 3},
+                                         BackupRule(RuleId::snapshot_waits_for_cut, /*nodes=*/1),
+                                         BackupRule(RuleId::reset_cuts_chunks, /*nodes=*/1),
+                                         DisabledRule{RuleId::one_vote_per_epoch, 3},
+                                         DisabledRule{RuleId::persist_votes, 3}),
+                         NameOf);
 
 }  // namespace
 }  // namespace dohle::sim

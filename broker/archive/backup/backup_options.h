@@ -6,7 +6,6 @@
 
 #include "absl/time/time.h"
 #include "broker/archive/catalog/backup_log.h"
-#include "broker/archive/catalog/rules.h"
 #include "lib/env/task.h"
 #include "lib/kafka/loss.h"
 
@@ -19,7 +18,6 @@ struct BackupOptions {
   // Waits until the copy quota allows this many bytes, and returns false if the broker is stopping. Calls may
   // overlap. The quota does not delay the uploads for which a round waits. Null means no limit.
   std::function<env::Task<bool>(uint64_t)> consume_quota;
-  ArchiveRules rules;
   uint32_t pack_bytes = kMaxPackBytes;
   // A partition consolidates its shared extents at this number or age. Jitter lowers both by up to a quarter.
   int max_shared_extents = 256;

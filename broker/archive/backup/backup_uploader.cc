@@ -4,6 +4,7 @@
 
 #include "broker/archive/backup/leader_backup.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/internal_topics.h"
@@ -141,7 +142,7 @@ class BackupUploader::Driver {
     tracked->sampling = false;
     step->lanes.Done();
     if (!step->open) co_return;  // The coordinators may have resumed.
-    std::optional<LogSample> sample = SampleLeader(partition, context_.options.rules);
+    std::optional<LogSample> sample = SampleLeader(partition);
     const bool lasts = partition.local_log().usable() && !(sample && sample->unusable);
     tracked->cut = cut_;
     tracked->changes = partition.changes();
@@ -187,7 +188,7 @@ class BackupUploader::Driver {
         if (removed) it->second->DropLeader();
         it = removed ? replicas_.erase(it) : std::next(it);
       }
-      if (context_.options.rules.cleaner_waits_for_backup) LimitCleaners();
+      if (DOHLE_RULE(cleaner_waits_for_backup)) LimitCleaners();
       co_await wake_.WaitFor(std::min(kBackupMaintenanceInterval, context_.options.cleaner_wait));
     }
     StartSharedPacks();  // This ends the appends that wait for a pack.

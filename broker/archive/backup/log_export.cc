@@ -7,6 +7,7 @@
 #include "broker/storage/tiered/archived_range.h"
 #include "lib/base/check.h"
 #include "lib/base/crc32c.h"
+#include "lib/base/rule.h"
 #include "lib/env/memory_file.h"
 
 namespace dohle::archive {
@@ -35,7 +36,7 @@ StatusOr<env::FileSlice> SliceOf(storage::Segment& segment, Offset segment_end,
 
 }  // namespace
 
-std::optional<LogSample> SampleLeader(const replica::Partition& partition, const ArchiveRules& rules) {
+std::optional<LogSample> SampleLeader(const replica::Partition& partition) {
   const replica::ReplicaRole& role = partition.role();
   if (!role.leads()) return std::nullopt;
   const replica::LocalLog& local = partition.local_log();
@@ -51,7 +52,7 @@ std::optional<LogSample> SampleLeader(const replica::Partition& partition, const
   if (log.config().restoring()) {
     sample.unusable = StaleCause::kRestoring;
   } else if (role.deposed() || sample.high_watermark < sample.local_start ||
-             (role.high_watermark_lags() && rules.sample_only_settled)) {
+             (role.high_watermark_lags() && DOHLE_RULE(sample_only_settled))) {
     sample.unusable = StaleCause::kLeaderChanging;
   } else if (!replica::StartIsCertain(log) || log.compaction().Withholds(log.local_start_offset())) {
     sample.unusable = StaleCause::kDamaged;

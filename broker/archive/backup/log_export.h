@@ -12,7 +12,7 @@
 namespace dohle::archive {
 
 // Returns nothing unless this broker leads. It must be called in the partition's lane, and performs no I/O.
-std::optional<LogSample> SampleLeader(const replica::Partition& partition, const ArchiveRules& rules);
+std::optional<LogSample> SampleLeader(const replica::Partition& partition);
 
 // The batches that a range of offsets had at one moment. The object keeps their files open, so neither
 // compaction nor retention affects it. One thread at a time may use it, without the lane.

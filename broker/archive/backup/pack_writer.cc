@@ -4,6 +4,7 @@
 #include "lib/base/backoff.h"
 #include "lib/base/check.h"
 #include "lib/base/crc32c.h"
+#include "lib/base/rule.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/memory_file.h"
@@ -79,8 +80,8 @@ bool PackWriter::Accept(PackJob& job, const StatusOr<Extent>& extent) const {
     RecordLocalError(job, extent.status());
     return false;
   }
-  job.result.sparse = !extent->dense && job.request.kind != UploadRequest::Kind::kSnapshot &&
-                      options_.rules.backup_only_dense;
+  job.result.sparse =
+      !extent->dense && job.request.kind != UploadRequest::Kind::kSnapshot && DOHLE_RULE(backup_only_dense);
   return !job.result.sparse;
 }
 
@@ -160,7 +161,7 @@ env::Task<bool> PackWriter::WriteSharedInSlot(const std::vector<PackJob*>& jobs)
       const auto position = static_cast<uint32_t>(bytes.size());
       StatusOr<Extent>& extent = extents.emplace_back(job->records.ReadAll(bytes));
       if (extent.ok()) extent->range.position = position;
-      if (!extent.ok() || (!extent->dense && options_.rules.backup_only_dense)) bytes.resize(position);
+      if (!extent.ok() || (!extent->dense && DOHLE_RULE(backup_only_dense))) bytes.resize(position);
     }
     return Crc32c(bytes);
   };

@@ -4,6 +4,7 @@
 
 #include "broker/storage/tiered/archived_range.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::archive {
 namespace {
@@ -41,11 +42,10 @@ Offset UsableChunksEnd(const ArchivedLog& archived, const LogSample& sample, Off
 }
 
 // Returns the part of `log` that still describes the sampled log. `archived` may be null.
-BackupLog Reconcile(BackupLog log, const LogSample& sample, const ArchivedLog* archived,
-                    const ArchiveRules& rules) {
+BackupLog Reconcile(BackupLog log, const LogSample& sample, const ArchivedLog* archived) {
   const Offset end =
       std::min(sample.high_watermark, sample.extents_differ_from.value_or(sample.high_watermark));
-  const Offset agreed = rules.truncate_diverged_backup
+  const Offset agreed = DOHLE_RULE(truncate_diverged_backup)
                             ? storage::AgreedEnd({log.start_offset, log.end_offset, log.epochs},
                                                  sample.epochs, sample.log_start, end)
                             : std::min(log.end_offset, end);
@@ -148,7 +148,7 @@ BackupPlan BackupPlanner::Plan(const LogSample& sample, const Catalog& catalog, 
   const auto found = catalog.FindBackup(id_);
   const BackupLog none;
   const BackupLog& committed = found == nullptr ? none : *found;
-  BackupLog draft = Reconcile(committed, sample, catalog.Find(id_).get(), options_.rules);
+  BackupLog draft = Reconcile(committed, sample, catalog.Find(id_).get());
   const Offset kept_end = draft.end_offset;
   bool has_snapshot = false;
   bool awaits_next_cut = false;
@@ -194,7 +194,7 @@ void BackupPlanner::Apply(Uncommitted& uncommitted, const LogSample& sample, Bac
   const Offset end = added.back().end_offset;
   const Offset new_end = std::max(end, draft.end_offset);
   uncommitted.waits =
-      end > sample.high_watermark || (uncommitted.snapshot && options_.rules.snapshot_waits_for_cut &&
+      end > sample.high_watermark || (uncommitted.snapshot && DOHLE_RULE(snapshot_waits_for_cut) &&
                                       new_end < uncommitted.upload.high_watermark);
   if (uncommitted.waits || end <= floor) return;
 

@@ -4,11 +4,14 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <random>
 
 #include "broker/archive/catalog/backup_change.h"
 #include "broker/archive/catalog/log_change.h"
 #include "broker/storage/tiered/archived_range.h"
+#include "lib/base/rule.h"
+#include "lib/base/testing/without_rule.h"
 
 namespace dohle::archive {
 namespace {
@@ -84,7 +87,7 @@ struct BackupModel {
       const int64_t next = std::min<int64_t>(from + options.pack_bytes, to);
       const ModelLog& pack = packs.emplace_back(leader.lower_bound(from), leader.lower_bound(next));
       const bool dense = std::ssize(pack) == next - from;
-      result.sparse = !dense && request.kind != Kind::kSnapshot && options.rules.backup_only_dense;
+      result.sparse = !dense && request.kind != Kind::kSnapshot && DOHLE_RULE(backup_only_dense);
       if (result.sparse) break;
       const PackRange range{{0, packs.size() - 1}, 0, static_cast<uint32_t>(pack.size())};
       result.extents.push_back({Offset(from), Offset(next), range, now_ms, shared, dense});
@@ -180,10 +183,9 @@ struct BackupModel {
 constexpr int64_t kModelHourMs = 3'600'000;
 
 // Returns the first seed with a wrong point or without a recovery, or -1 if there is none.
-int FirstFailingSeed(ArchiveRules rules, int seeds = 1000) {
+int FirstFailingSeed(int seeds = 1000) {
   for (int seed = 0; seed < seeds; ++seed) {
     BackupModel model(seed);
-    model.options.rules = rules;
     model.faulty = true;
     for (int round = 0; round < 80; ++round) {
       if (model.Below(12) == 0) model.Elect(model.Below(2) * model.Below(20));
@@ -196,7 +198,7 @@ int FirstFailingSeed(ArchiveRules rules, int seeds = 1000) {
   return -1;
 }
 
-TEST(BackupPlannerTest, EveryPointRestoresTheTableOfItsCut) { EXPECT_EQ(FirstFailingSeed({}, 250), -1); }
+TEST(BackupPlannerTest, EveryPointRestoresTheTableOfItsCut) { EXPECT_EQ(FirstFailingSeed(250), -1); }
 
 TEST(BackupPlannerTest, OnlyRecordsThatANewerLeaderLacksAreALoss) {
   const BackupLog backup{.end_offset = Offset(10),
@@ -216,15 +218,18 @@ TEST(BackupPlannerTest, OnlyRecordsThatANewerLeaderLacksAreALoss) {
 }
 
 TEST(BackupPlannerTest, TheModelDetectsEachDisabledRule) {
-  EXPECT_NE(FirstFailingSeed({.backup_only_dense = false}), -1);
-  EXPECT_NE(FirstFailingSeed({.truncate_diverged_backup = false}), -1);
+  for (const RuleId rule : {RuleId::backup_only_dense, RuleId::truncate_diverged_backup}) {
+    const WithoutRule without(rule);
+    EXPECT_NE(FirstFailingSeed(), -1) << NameOfRule(rule);
+  }
 }
 
 // The random histories rarely have a compaction between a cut and the export of a snapshot.
 TEST(BackupPlannerTest, ASnapshotWaitsForACutThatReachesItsHighWatermark) {
   for (const bool waits : {true, false}) {
+    std::optional<WithoutRule> without;
+    if (!waits) without.emplace(RuleId::snapshot_waits_for_cut);
     BackupModel model;
-    model.options.rules.snapshot_waits_for_cut = waits;
     model.Write(160);
     ASSERT_TRUE(model.Round());
     BackupModel::Compact(model.leader, 160, 100);

@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include <optional>
 #include <random>
 
 #include "broker/archive/catalog/backup_change.h"
@@ -11,6 +12,7 @@
 #include "broker/archive/journal/testing/journal_fixture.h"
 #include "lib/backup/messages.h"
 #include "lib/base/crc32c.h"
+#include "lib/base/testing/without_rule.h"
 
 namespace dohle::archive {
 namespace {
@@ -296,7 +298,7 @@ TEST_F(HistoryTest, ExactlyThePointsThatNeedALostCommitAreNotComplete) {
 
 TEST_F(HistoryTest, TheStatusNamesNoPointBehindALostCommit) {
   options_.check_in_background = true;
-  options_.rules.complete_only_replayable = false;
+  std::optional<WithoutRule> without(RuleId::complete_only_replayable);
   FailOver();
   const int64_t first = Points(1).sequence;
   const int64_t last = Points(2).sequence;
@@ -304,7 +306,7 @@ TEST_F(HistoryTest, TheStatusNamesNoPointBehindALostCommit) {
   Wait(30);
   EXPECT_EQ(journal().Restorable()->last_complete.sequence, last);
   EXPECT_EQ(VerifyWindow(/*only_complete=*/true).code(), kDataLoss);
-  options_.rules.complete_only_replayable = true;
+  without.reset();
   FailOver();
   EXPECT_EQ(journal().Restorable()->last_complete.sequence, -1);
   const int64_t next = Points(1).sequence;
@@ -605,6 +607,19 @@ TEST_F(HistoryTest, AResetFencesTheOwnerAndKeepsAllPoints) {
   EXPECT_EQ(problem(), ArchiveProblem::kForeignOwner);
 }
 
+TEST_F(HistoryTest, WithoutItsRuleAResetKeepsTheChunksFromAfterThePoint) {
+  const WithoutRule without(RuleId::reset_cuts_chunks);
+  Append();
+  Append();
+  RoundCommit round = Round();
+  round.changes[0].change.chunks_end = Offset(10);
+  const RestorePoint source = Point(round);
+  journal().Stop();
+  Restore(source.sequence, "a");
+  EXPECT_EQ(Open().state().window.resets.size(), 1u);
+  EXPECT_EQ(End(), 20);
+}
+
 TEST_F(HistoryTest, TheLatestPointIsNeverOneThatAResetHasUndone) {
   const RestorePoint good = Points(1);
   const RestorePoint bad = Points(2);
@@ -663,12 +678,12 @@ TEST_F(HistoryTest, EveryPointInTheWindowStaysReadableAndNothingLeaks) {
 }
 
 TEST_F(HistoryTest, TheRandomHistoryDetectsACollectionInsideTheWindow) {
-  options_.rules.collect_outside_window = false;
+  const WithoutRule without(RuleId::collect_outside_window);
   EXPECT_EQ(RunRandomHistory(0).code(), kDataLoss);
 }
 
 TEST_F(HistoryTest, TheRandomHistoryDetectsAnExpiredSourceOfAReset) {
-  options_.rules.window_keeps_reset_source = false;
+  const WithoutRule without(RuleId::window_keeps_reset_source);
   EXPECT_EQ(RunRandomHistory(0).code(), kDataLoss);
 }
 

@@ -137,7 +137,7 @@ env::Task<Status> ActiveJournal::StageProposals() {
   // With a backup, only a round removes topics, because its point may still have them.
   if (!options_.backup_retention && !demands.metadata_incomplete)
     commit.removed_topics = DeletedTopics(writer_.state(), *metadata);
-  AcceptProposals(proposals, checks, writer_.state(), *metadata, options_.rules, *collector_, commit);
+  AcceptProposals(proposals, checks, writer_.state(), *metadata, *collector_, commit);
   const bool window_changes = window_->Prepare(demands, commit);
   const bool needed = window_changes || commit.point || !commit.changes.empty() || !commit.findings.empty() ||
                       !commit.span_damage.empty() || !commit.removed_topics.empty() ||

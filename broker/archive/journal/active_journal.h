@@ -30,7 +30,7 @@ class ActiveJournal {
         store_(store),
         log_(log),
         env_(env),
-        writer_(store, env.blocking_pool, options.rules),
+        writer_(store, env.blocking_pool),
         takeover_(options, store, env),
         replay_checker_(options, store, writer_, env.clock),
         checker_(options, store, writer_, replay_checker_, env) {}

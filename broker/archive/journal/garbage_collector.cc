@@ -5,6 +5,7 @@
 
 #include "broker/archive/catalog/backup_change.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/env/for_each_bounded.h"
 
 namespace dohle::archive {
@@ -60,7 +61,7 @@ GarbageCollector::GarbageCollector(const JournalOptions& options, object_store::
 
 Status GarbageCollector::Admit(const std::string& key, PackId id) {
   const bool collected = id.sequence < min_sequence_ || condemned_.contains(id);
-  if ((collected && options_.rules.refuse_collected_chunks) || id.sequence > writer_.state().last.sequence)
+  if ((collected && DOHLE_RULE(refuse_collected_chunks)) || id.sequence > writer_.state().last.sequence)
     return MakeStatus(StatusCode::kAborted,
                       "The object may have been collected, so it must be uploaded again.");
   garbage_since_.erase(key);
@@ -98,7 +99,7 @@ int64_t GarbageCollector::KeepFrom(const Pass& pass) const {
   const Window& window = writer_.staged_state().window;
   const bool began_during_pass = !window.spans.empty() && window.start() > pass.before.last.sequence;
   if (!pass.base.ok() || began_during_pass) return 0;
-  if (!options_.rules.collect_outside_window) return kEndlessSequence;
+  if (!DOHLE_RULE(collect_outside_window)) return kEndlessSequence;
   // Even orphans stay while they are in the window, because a leader can upload packs for hours before it commits them.
   return std::min({pass.before.window.start(), pass.before.window.OldestUpload(), window.OldestUpload()});
 }
@@ -119,7 +120,7 @@ env::Task<Status> GarbageCollector::ListUploads(std::string_view prefix, Pass& p
       if (was_needed && object.size_bytes >= needed->second) pass.unlisted.erase(needed);
       if (chunk ? writer_.Needs(*chunk) : was_needed) continue;
       if (id->sequence > writer_.state().last.sequence) co_return NewerObjectError(object.key);
-      if (id->sequence >= keep_from || !options_.rules.collect_orphans) continue;
+      if (id->sequence >= keep_from || !DOHLE_RULE(collect_orphans)) continue;
       if (!(chunk ? RefersTo(pass.base->catalog, *chunk) : pass.base_packs.contains(*id)))
         NoteGarbage(object.key, clock_.Now());
     }

@@ -30,7 +30,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     const auto restored = Replay(JournalState(), *EncodeCheckpoint(*state));
     DOHLE_CHECK(restored.ok());
     DOHLE_CHECK(restored->window.OldestUpload() == state->window.OldestUpload());
-    DOHLE_CHECK(PossibleStarts(restored->window, {}, {}) == PossibleStarts(state->window, {}, {}));
+    DOHLE_CHECK(PossibleStarts(restored->window, {}) == PossibleStarts(state->window, {}));
     for (const auto& [id, partitions] : state->catalog.backups) {
       for (const auto& [index, log] : partitions)
         DOHLE_CHECK(*restored->catalog.FindBackup({id, index}) == *log);

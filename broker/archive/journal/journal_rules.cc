@@ -5,6 +5,7 @@
 #include "broker/archive/catalog/log_change.h"
 #include "broker/controller/tiered_topics.h"
 #include "lib/backup/messages.h"
+#include "lib/base/rule.h"
 #include "lib/recovery/messages.h"
 
 namespace dohle::archive {
@@ -152,14 +153,14 @@ Status CheckReset(const JournalState& state, const ResetRequest& request) {
       state.last.owner, backup::FormatTime(state.last.time_ms));
 }
 
-StatusOr<JournalCommit> PlanReset(const JournalState& source, CatalogReset reset, const ArchiveRules& rules) {
+StatusOr<JournalCommit> PlanReset(const JournalState& source, CatalogReset reset) {
   JournalCommit commit{.stray_topics = {source.stray_topics.begin(), source.stray_topics.end()},
                        .reset = std::move(reset),
                        .reset_catalog = source.catalog};
   Catalog& catalog = commit.reset_catalog;
   catalog.sequence = commit.reset->sequence;
   for (const auto& [id, partitions] : source.catalog.topics) {
-    if (source.stray_topics.contains(id) || !rules.reset_cuts_chunks) continue;
+    if (source.stray_topics.contains(id) || !DOHLE_RULE(reset_cuts_chunks)) continue;
     for (const auto& [index, log] : partitions) {
       // Later chunks can hold records from after the point.
       LogChange cut{.partition = {id, index}, .expected_sequence = log->sequence, .truncate_to = Offset(0)};

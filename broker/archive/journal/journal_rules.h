@@ -9,7 +9,6 @@
 
 #include "absl/time/time.h"
 #include "broker/archive/catalog/health.h"
-#include "broker/archive/catalog/rules.h"
 #include "broker/archive/journal/archive_anchor.h"
 #include "broker/archive/journal/backup_journal.h"
 #include "broker/archive/journal/journal_format.h"
@@ -25,7 +24,6 @@ struct JournalOptions {
   std::string owner;  // It must not be empty.
   std::string previous_owner;
   absl::Duration delete_delay = absl::Hours(1);
-  ArchiveRules rules;
   bool check_in_background = true;                 // Tests whose objects have no valid content turn it off.
   std::optional<absl::Duration> backup_retention;  // It is absent if the backup is disabled.
   std::function<RestoreDemands(const metadata::MetadataImage&)> restore_demands =
@@ -55,7 +53,7 @@ Status CheckInWindow(const Window& window, int64_t point);
 Status CheckReset(const JournalState& state, const ResetRequest& request);
 
 // Returns the records of the takeover that resets the catalog to `source`, which is the state at the point.
-StatusOr<JournalCommit> PlanReset(const JournalState& source, CatalogReset reset, const ArchiveRules& rules);
+StatusOr<JournalCommit> PlanReset(const JournalState& source, CatalogReset reset);
 
 // Returns kUnavailable if a registered broker cannot read the archive.
 Status CheckAllBrokersRead(const metadata::MetadataImage& image);

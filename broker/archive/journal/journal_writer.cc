@@ -7,6 +7,7 @@
 #include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/base/log.h"
+#include "lib/base/rule.h"
 
 namespace dohle::archive {
 namespace {
@@ -67,7 +68,7 @@ env::Task<StatusOr<JournalObject>> JournalWriter::Flush() {
     status = co_await CreateOnce(JournalKey(kCommitPrefix, header.sequence, true), staged_->bytes, header.id);
     status = RepairIfDamaged(status, header.sequence);
   }
-  if (!status.ok() && rules_.read_back_doubtful_commit) co_return status;
+  if (!status.ok() && DOHLE_RULE(read_back_doubtful_commit)) co_return status;
   DOHLE_CHECK(staged_.has_value() && staged_->result.last.id == header.id);
   Staged flushed = *std::exchange(staged_, std::nullopt);
   state_ = std::move(flushed.result);

@@ -13,7 +13,6 @@
 #include <string>
 
 #include "broker/archive/catalog/log_change.h"
-#include "broker/archive/catalog/rules.h"
 #include "broker/archive/journal/journal_reader.h"
 
 namespace dohle::archive {
@@ -21,8 +20,7 @@ namespace dohle::archive {
 class JournalWriter {
  public:
   // The references must outlive this object.
-  JournalWriter(object_store::ObjectStore& store, env::BlockingPool& pool, ArchiveRules rules)
-      : store_(store), pool_(pool), rules_(rules) {}
+  JournalWriter(object_store::ObjectStore& store, env::BlockingPool& pool) : store_(store), pool_(pool) {}
 
   // Continues from a state that has been read from the store. It must precede the first successful Flush().
   void Reset(JournalState state);
@@ -77,7 +75,6 @@ class JournalWriter {
 
   object_store::ObjectStore& store_;
   env::BlockingPool& pool_;
-  const ArchiveRules rules_;
   JournalState state_;
   std::optional<Staged> staged_;
   int64_t checkpoint_ = -1;

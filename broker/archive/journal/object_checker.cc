@@ -5,6 +5,7 @@
 #include "broker/archive/catalog/backup_change.h"
 #include "broker/archive/chunk/object_check.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 
@@ -157,7 +158,7 @@ env::Task<uint64_t> ObjectChecker::Examine(std::vector<UnusableObject> objects) 
     bytes += verdicts[i].downloaded_bytes;
     if (verdicts[i].unusable()) failed.insert(objects[i].object.id());
   }
-  if (failed.empty() || !options_.rules.record_unusable_objects) co_return bytes;
+  if (failed.empty() || !DOHLE_RULE(record_unusable_objects)) co_return bytes;
   // All objects seem unusable if this node's keys are unreadable, or if the bucket has been replaced.
   const Status readable = co_await writer_.CheckOwnership();
   if (!readable.ok()) co_return bytes;

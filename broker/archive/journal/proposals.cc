@@ -7,6 +7,7 @@
 #include "broker/metadata/leader_recovery.h"
 #include "broker/storage/tiered/archived_range.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/env/for_each_bounded.h"
 
 namespace dohle::archive {
@@ -150,7 +151,7 @@ struct CommitBuilder {
     };
     const auto lost =
         catalog.unusable == nullptr ? log.extents.end() : std::ranges::find_if(log.extents, is_lost);
-    const bool covered = ChunksCover(catalog, partition, log) || !rules.uncovered_backup_is_stale;
+    const bool covered = ChunksCover(catalog, partition, log) || !DOHLE_RULE(uncovered_backup_is_stale);
     if (covered && lost == log.extents.end()) return true;
     // The intact packs may be the only copy, and no leader could upload them again.
     if (covered && MayBeRefilled(image, partition, /*without_leader=*/true)) return false;
@@ -197,7 +198,7 @@ struct CommitBuilder {
       if (!in_point(proposed.change.partition)) continue;
       const std::optional<StaleCause> refused = AddBackup(*round.image, proposed);
       // This cause must replace kTransactionsUnknown, which promises that the backup ends at the cut.
-      if (refused && rules.refused_backup_is_stale) stale[proposed.change.partition] = *refused;
+      if (refused && DOHLE_RULE(refused_backup_is_stale)) stale[proposed.change.partition] = *refused;
     }
     for (const auto& [id, partitions] : catalog.backups) {
       for (const auto& [index, log] : partitions) {
@@ -219,7 +220,6 @@ struct CommitBuilder {
   const UploadChecks& checks;
   const JournalState& state;
   const metadata::MetadataImage& image;
-  const ArchiveRules& rules;
   GarbageCollector& collector;
   JournalCommit& commit;
   Catalog catalog;
@@ -277,10 +277,10 @@ bool ChangesRefilledPartition(const Proposals& proposals, const metadata::Metada
 }
 
 void AcceptProposals(const Proposals& proposals, const UploadChecks& checks, const JournalState& state,
-                     const metadata::MetadataImage& image, const ArchiveRules& rules,
-                     GarbageCollector& collector, JournalCommit& commit) {
+                     const metadata::MetadataImage& image, GarbageCollector& collector,
+                     JournalCommit& commit) {
   DOHLE_CHECK(commit.header.sequence == state.last.sequence + 1);
-  CommitBuilder builder{checks, state, image, rules, collector, commit, state.catalog};
+  CommitBuilder builder{checks, state, image, collector, commit, state.catalog};
   builder.catalog.sequence = commit.header.sequence;
   for (const auto& proposal : proposals) {
     DOHLE_CHECK(proposal->results.empty() && !proposal->done);

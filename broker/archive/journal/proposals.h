@@ -40,7 +40,7 @@ bool ChangesRefilledPartition(const Proposals& proposals, const metadata::Metada
 // Adds the acceptable parts of `proposals` to `commit`, which follows `state`, and sets their results. At most one of
 // them may be a round, which takes the findings of `commit` into account. `image` is the current metadata. The caller must stage the commit without suspending.
 void AcceptProposals(const Proposals& proposals, const UploadChecks& checks, const JournalState& state,
-                     const metadata::MetadataImage& image, const ArchiveRules& rules,
-                     GarbageCollector& collector, JournalCommit& commit);
+                     const metadata::MetadataImage& image, GarbageCollector& collector,
+                     JournalCommit& commit);
 
 }  // namespace dohle::archive

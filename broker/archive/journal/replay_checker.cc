@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 
@@ -56,7 +57,7 @@ env::Task<env::MonotonicTime> ReplayChecker::Step(bool base_pending) {
   DOHLE_CHECK(writer_.state().last.sequence >= 0);
   const env::MonotonicTime began = clock_.Now();
   const absl::Duration interval = std::max(options_.delete_delay / 2, kMinListingInterval);
-  if (writer_.state().window.spans.empty() || !options_.rules.complete_only_replayable)
+  if (writer_.state().window.spans.empty() || !DOHLE_RULE(complete_only_replayable))
     co_return began + interval;
   if (began < resume_at_) co_return resume_at_;
   Scope scope{writer_.state().window, writer_.state().last.sequence};

@@ -51,8 +51,7 @@ StatusOr<JournalCommit> Takeover::Plan(const JournalState& state, ControllerTerm
     return UnavailableError("The cluster's metadata is still being restored.");
   if (request) {
     return PlanReset(
-        source_, {state.last.sequence + 1, request->point, request->requested_time_ms, options_.cluster_id},
-        options_.rules);
+        source_, {state.last.sequence + 1, request->point, request->requested_time_ms, options_.cluster_id});
   }
   return PlanTakeover(state, options_, term, image);
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::archive {
 namespace {
@@ -91,14 +92,13 @@ int64_t Window::OldestUpload() const {
   return oldest;
 }
 
-std::vector<int64_t> PossibleStarts(const Window& window, const WindowLimits& limits,
-                                    const ArchiveRules& rules) {
-  int64_t needed = rules.window_keeps_held_points ? limits.oldest_held_point : kEndlessSequence;
+std::vector<int64_t> PossibleStarts(const Window& window, const WindowLimits& limits) {
+  int64_t needed = DOHLE_RULE(window_keeps_held_points) ? limits.oldest_held_point : kEndlessSequence;
   RestorablePeriod period = window.Restorable();
   // If no point is complete, the last one that only lacks an object stays, because the object may be restored.
   if (period.last_complete.sequence < 0) period = Window{.spans = window.spans}.Restorable();
   const int64_t last = (period.last_complete.sequence >= 0 ? period.last_complete : period.last).sequence;
-  if (!limits.backup_has_ended && rules.window_keeps_last_complete) needed = std::min(needed, last);
+  if (!limits.backup_has_ended && DOHLE_RULE(window_keeps_last_complete)) needed = std::min(needed, last);
   std::vector<int64_t> starts;
   for (size_t next = 1; next <= window.spans.size(); ++next) {
     if (window.spans[next - 1]->expiry_age_ms > limits.age_ms) break;
@@ -112,7 +112,7 @@ std::vector<int64_t> PossibleStarts(const Window& window, const WindowLimits& li
     const auto is_split = [&](const CatalogReset& reset) {
       return reset.point <= base && base < reset.sequence;
     };
-    if (!rules.window_keeps_reset_source || std::ranges::none_of(window.resets, is_split))
+    if (!DOHLE_RULE(window_keeps_reset_source) || std::ranges::none_of(window.resets, is_split))
       starts.push_back(base);
   }
   return starts;

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "broker/archive/catalog/catalog.h"
-#include "broker/archive/catalog/rules.h"
 #include "broker/metadata/persistent_map.h"
 
 namespace dohle::archive {
@@ -119,7 +118,6 @@ struct WindowLimits {
 };
 
 // Returns the later values that Window::start() may take now, in ascending order.
-std::vector<int64_t> PossibleStarts(const Window& window, const WindowLimits& limits,
-                                    const ArchiveRules& rules);
+std::vector<int64_t> PossibleStarts(const Window& window, const WindowLimits& limits);
 
 }  // namespace dohle::archive

@@ -43,7 +43,7 @@ std::vector<int64_t> WindowKeeper::Starts(const RestoreDemands& demands) const {
   for (const auto& hold : holds_) {
     if (const PointHold point = hold.lock()) oldest = std::min(oldest, *point);
   }
-  return PossibleStarts(writer_.state().window, limits, options_.rules);
+  return PossibleStarts(writer_.state().window, limits);
 }
 
 bool WindowKeeper::Prepare(const RestoreDemands& demands, JournalCommit& commit) const {

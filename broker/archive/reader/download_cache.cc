@@ -4,6 +4,7 @@
 
 #include "broker/archive/chunk/object_check.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::archive {
 namespace {
@@ -54,14 +55,15 @@ struct DownloadCache::Entry : ChunkPart {
   uint64_t charge() const { return length + kEntryOverheadBytes; }
 
   // Stores the downloaded bytes, and counts the intact blocks before the first damaged one.
-  Status Accept(std::string downloaded, bool verify, size_t& intact) {
+  Status Accept(std::string downloaded, size_t& intact) {
     if (is_footer()) {
       DOHLE_ASSIGN_OR_RETURN(footer, DecodeFooter(downloaded, partition(), chunk));
       return OkStatus();
     }
     bytes = std::move(downloaded);
     for (; intact + 1 < blocks.size(); ++intact) {
-      if (!BlockIsIntact(Block(first_block + intact), blocks[intact], blocks[intact + 1], verify))
+      if (!BlockIsIntact(Block(first_block + intact), blocks[intact], blocks[intact + 1],
+                         DOHLE_RULE(verify_downloads)))
         return DataLossError("the block at position {} does not match its checksum",
                              blocks[intact].end_position);
     }
@@ -88,7 +90,6 @@ DownloadCache::DownloadCache(env::Env& env, object_store::ObjectStore& store, Ca
       store_(store),
       catalog_(catalog),
       capacity_bytes_(options.cache_bytes),
-      verify_(options.rules.verify_downloads),
       throttle_(env.clock, options.max_bytes_per_second),
       queue_places_(kMaxQueuedDownloads, kMaxQueuedDownloads / 8 * 7) {}
 
@@ -210,7 +211,7 @@ env::Task<void> DownloadCache::Load(std::shared_ptr<Entry> entry, env::RunningTa
   Status status = bytes.status();
   size_t intact = 0;
   if (status.ok()) {
-    auto accept = [&] { return entry->Accept(*std::move(bytes), verify_, intact); };
+    auto accept = [&] { return entry->Accept(*std::move(bytes), intact); };
     status = co_await env::RunBlocking<Status>(pool_, accept);
     if (!status.ok())
       status = MakeStatus(status.code(), "The object {} is unusable, because {}.", key, Message(status));

@@ -121,7 +121,6 @@ class DownloadCache {
   object_store::ObjectStore& store_;
   CatalogClient& catalog_;
   const uint64_t capacity_bytes_;
-  const bool verify_;
   TransferQuota throttle_;
   env::AutoResetEvent changed_;
   env::RunningTasks running_;

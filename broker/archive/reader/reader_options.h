@@ -5,7 +5,6 @@
 #include <functional>
 #include <map>
 
-#include "broker/archive/catalog/rules.h"
 #include "broker/metadata/log/recent_latency.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
@@ -16,7 +15,6 @@ struct ReaderOptions {
   uint64_t cache_bytes = uint64_t{128} << 20;  // dohle.object.storage.cache.bytes
   // Returns the current remote.log.manager.fetch.max.bytes.per.second. It must be thread-safe. Null means no limit.
   std::function<double()> max_bytes_per_second;
-  ArchiveRules rules;
 };
 
 struct ReadCounts {

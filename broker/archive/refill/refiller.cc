@@ -9,6 +9,7 @@
 #include "broker/replica/metadata_changes.h"
 #include "lib/base/backoff.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/with_timeout.h"
@@ -272,15 +273,14 @@ struct Refiller::Driver {
 
     const auto config = partition->config();
     RefillOptions refill{job.leader_epoch};
-    const ArchiveRules& rules = options.archive.rules;
-    refill.uses_backup = options.archive.backup_enabled && rules.refill_from_backup &&
+    refill.uses_backup = options.archive.backup_enabled && DOHLE_RULE(refill_from_backup) &&
                          job.name.topic != kafka::kTransactionStateTopic;
     refill.write_checkpoints = std::bind_front(&Driver::WriteCheckpoints, this);
     refill.on_skip = [&](Offset first, Offset end) { return RecordSkip(job, options.losses, first, end); };
     refill.on_recovered = [&] { return ReportLossesOfRefill(job, options); };
     RecallSkips(job, options);
     Catalog copies;
-    if ((config->remote_storage_enable ? rules.refill_from_archive : refill.uses_backup) &&
+    if ((config->remote_storage_enable ? DOHLE_RULE(refill_from_archive) : refill.uses_backup) &&
         !config->restoring() && !AnchoredArchiveId(*latest_metadata.Current()).empty()) {
       const StatusOr<replica::ObservedLog> log = co_await replica::ObserveLog(*partition);
       const bool proven =
@@ -405,12 +405,8 @@ struct Refiller::Driver {
   env::StopSignal stop;
   env::RunningTasks running;    // It counts the tasks that use partitions or the store.
   env::RunningTasks reporting;  // It counts the jobs, which may be waiting for the controller.
-  const DownloadContext downloads{store,
-                                  *env.executors.front(),
-                                  env.blocking_pool,
-                                  running,
-                                  std::make_shared<DownloadBudget>(DownloadBudget{kRefillMemoryBytes}),
-                                  options.archive.rules.verify_downloads};
+  const DownloadContext downloads{store, *env.executors.front(), env.blocking_pool, running,
+                                  std::make_shared<DownloadBudget>(DownloadBudget{kRefillMemoryBytes})};
   std::map<PartitionId, std::shared_ptr<RefillJob>> jobs;
   int64_t checkpoint_requests = 0;
   int64_t checkpointed_requests = 0;

@@ -27,7 +27,7 @@ namespace dohle::archive {
 
 struct RefillerOptions {
   NodeId node_id = kNoNode;
-  // The Refiller uses the texts for messages, `backup_enabled`, `rules`, and the functions except `copy_rate`.
+  // The Refiller uses the texts for messages, `backup_enabled`, and the functions except `copy_rate`.
   TieringOptions archive;
   // Receives the reason why a partition has been waiting for several seconds, or nothing once none does.
   std::function<void(std::optional<TieringProblem>)> report;

@@ -9,6 +9,7 @@
 #include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/base/parse_number.h"
+#include "lib/base/rule.h"
 
 namespace dohle::archive {
 namespace {
@@ -272,7 +273,7 @@ struct BackupReader::Piece {
       bytes.reserve(range.bytes + range.bytes / kHeadroomDivisor);
     }
     const auto verify = [this] {
-      if (!context.verify || Crc32cExtend(initial_crc, bytes) == range.crc)
+      if (!DOHLE_RULE(verify_downloads) || Crc32cExtend(initial_crc, bytes) == range.crc)
         batches = BatchesBetween(bytes, from, end);
       return batches.has_value();
     };

@@ -51,7 +51,6 @@ struct DownloadContext {
   env::BlockingPool& pool;
   env::RunningTasks& running;  // It counts the downloads, which can outlive their reader.
   std::shared_ptr<DownloadBudget> budget;
-  bool verify = true;  // See ArchiveRules::verify_downloads.
   // Returns an error unless the store and its keys work at present. FindEndOfDamage() calls it unless it is null.
   std::function<env::Task<Status>()> check_access = nullptr;
   std::shared_ptr<void> store_owner = nullptr;  // If it is set, it keeps `store` alive.

@@ -6,6 +6,7 @@
 #include "broker/coordinator/share_state/share_state_records.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/base/rule.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/kafka/group_partition.h"
 #include "lib/kafka/growth_announcement.h"
@@ -178,7 +179,7 @@ env::Task<Status> ReadArchivedOffsets(const DownloadContext& downloads, const Ca
 
 std::vector<kafka::OffsetCommitRequest> PlanImport(const ArchivedOffsets& offsets, const Catalog& catalog,
                                                    const RestoredTopic& topic, PartitionIndex shard,
-                                                   int32_t shards, const ArchiveRules& rules) {
+                                                   int32_t shards) {
   DOHLE_CHECK(shard.value() >= 0 && shard.value() < shards);
   std::vector<kafka::OffsetCommitRequest> commits;
   const auto groups = offsets.committed.find(topic.origin.source_topic);
@@ -201,7 +202,7 @@ std::vector<kafka::OffsetCommitRequest> PlanImport(const ArchivedOffsets& offset
       auto& partition = commits.back().topics.back().partitions.emplace_back();
       partition.partition_index = index;
       partition.committed_offset =
-          rules.restore_clamps_offsets ? std::min(committed.offset, end) : committed.offset;
+          DOHLE_RULE(restore_clamps_offsets) ? std::min(committed.offset, end) : committed.offset;
       partition.committed_metadata = kafka::Text(std::string_view(committed.metadata));
     }
   }

@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/archive/catalog/rules.h"
 #include "broker/archive/restore/backup_reader.h"
 #include "broker/coordinator/state/committed_offset.h"
 #include "lib/backup/messages.h"
@@ -41,7 +40,7 @@ struct RestoredTopic {
 // from `offsets` and `topic`. The function is pure.
 std::vector<kafka::OffsetCommitRequest> PlanImport(const ArchivedOffsets& offsets, const Catalog& catalog,
                                                    const RestoredTopic& topic, PartitionIndex shard,
-                                                   int32_t shards, const ArchiveRules& rules);
+                                                   int32_t shards);
 // Does the same for share groups. Only their start offsets are imported, so a group receives the finished records
 // after its oldest unfinished one again.
 std::vector<kafka::AlterShareGroupOffsetsRequest> PlanShareImport(const ArchivedOffsets& offsets,

@@ -7,6 +7,7 @@
 #include "broker/storage/tiered/archived_range.h"
 #include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/kafka/control_record.h"
 
 namespace dohle::archive {
@@ -60,7 +61,7 @@ struct PartitionFill {
     if (options.has_unlisted_omissions)
       AddOmission({backup.id.index.value(), tail.end.value(), tail.end.value()});
     DOHLE_CO_RETURN_IF_ERROR(co_await CopyAroundOmissions());
-    if (options.rules.restore_ends_transactions) DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions());
+    if (DOHLE_RULE(restore_ends_transactions)) DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions());
     // A crash can have lost the log start offset, or the files of a log without records.
     if (start > Offset(0))
       DOHLE_CO_RETURN_IF_ERROR(co_await Write(restored.Append("", start, clock.WallTimeMs())));
@@ -190,7 +191,8 @@ struct PartitionFill {
       if (omission_end && marker.base_offset >= *omission_end) break;
       marker.producer_id = producer.producer_id;
       marker.producer_epoch = producer.epoch;
-      const bool commit = options.rules.restore_commits_decided && !omission_end && !IsDoubtful(producer) &&
+      const bool commit = options.commits_decided && DOHLE_RULE(restore_commits_decided) && !omission_end &&
+                          !IsDoubtful(producer) &&
                           std::ranges::binary_search(backup.Committing(), producer.producer_id);
       markers += kafka::EndTransactionBatch(marker, commit, /*coordinator_epoch=*/0, backup.point->time_ms);
       ++marker.base_offset;

@@ -12,7 +12,6 @@
 //   transaction. If the omission has too few offsets, the next marker of each remaining producer becomes an abort.
 #pragma once
 
-#include "broker/archive/catalog/rules.h"
 #include "broker/archive/restore/backup_reader.h"
 #include "broker/replica/partition/partition.h"
 #include "broker/storage/gap_filling.h"
@@ -24,11 +23,12 @@ struct FillOptions {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   // True if the cluster's own catalog has the chunks of the backup, so that a tiered log can begin after them.
   bool adopts_chunks = false;
-  ArchiveRules rules;
   // The sorted omissions of this partition. Their offsets are left out, even if they are readable by now.
   std::vector<backup::Omission> omissions;
   // True if the log may have omissions that the list lacks. The transactions that are open at its end then abort.
   bool has_unlisted_omissions = false;
+  // If it is false, even the open transactions that RestorePoint::committing lists are aborted.
+  bool commits_decided = true;
   // Records a new omission, which the fill applies only after a success. If it is null, damage is an error.
   std::function<env::Task<Status>(backup::Omission)> omit = nullptr;
   // The log end at which earlier attempts have kept failing, if any. If the leader cannot write there, it hands over.

@@ -77,7 +77,7 @@ class RestoreTest : public replica::LeadTest {
 
   env::Task<Status> Fill(replica::Partition& partition, int32_t epoch = kFillEpoch, bool adopts = false) {
     source_.emplace(AtPoint(), kSource);
-    FillOptions options{LeaderEpoch(epoch), adopts, {}, omissions_};
+    FillOptions options{LeaderEpoch(epoch), adopts, omissions_};
     if (allow_partial_) options.omit = [this](backup::Omission omission) { return Omit(omission); };
     return FillPartition(partition, *source_, downloads_, options, stop_, log_end_);
   }
@@ -477,7 +477,7 @@ TEST_F(RestoreTest, FoldsAndClampsTheOffsetsOfGroups) {
   ASSERT_EQ(Run(ReadArchivedOffsets(downloads_, catalog, topic.origin, offsets)), OkStatus());
   std::map<std::string_view, int64_t> imported;
   for (PartitionIndex shard(0); shard.value() < 3; ++shard) {
-    for (const auto& request : PlanImport(offsets, catalog, topic, shard, 3, {})) {
+    for (const auto& request : PlanImport(offsets, catalog, topic, shard, 3)) {
       EXPECT_EQ(kafka::PartitionForGroup(request.group_id, 3), shard);
       EXPECT_TRUE(request.topics.at(0).name.view() == "new" && request.topics[0].topic_id == topic.id);
       imported[request.group_id.view()] = request.topics[0].partitions.at(0).committed_offset;

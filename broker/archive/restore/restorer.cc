@@ -194,7 +194,7 @@ struct Restorer::Driver {
     }
     if (store != nullptr)
       source->downloads.emplace(DownloadContext{*store, *env.executors.front(), env.blocking_pool, running,
-                                                budget, options.rules.verify_downloads, nullptr, foreign});
+                                                budget, nullptr, foreign});
     return source;
   }
 
@@ -261,12 +261,12 @@ struct Restorer::Driver {
                                  options.node_id.value());
     job.backup.emplace(source.catalog, PartitionId{origin.source_topic_id, index});
     job.adopts_chunks = origin.adopts_chunks && partition->config()->remote_storage_enable;
-    FillOptions fill{LeaderEpoch(job.report.leader_epoch), job.adopts_chunks, options.rules};
+    FillOptions fill{LeaderEpoch(job.report.leader_epoch), job.adopts_chunks};
     for (const backup::Omission& omission : origin.omissions) {
       if (omission.partition == index.value()) fill.omissions.push_back(omission);
     }
     // A decided transaction of this cluster can have the producer id of an open one that the link has copied.
-    if (origin.from_mirror) fill.rules.restore_commits_decided = false;
+    fill.commits_decided = !origin.from_mirror;
     fill.has_unlisted_omissions = origin.omissions_overflow;
     if (!job.report.error.empty()) fill.stalled_at = job.failed_at;
     if (origin.allow_partial)
@@ -301,9 +301,8 @@ struct Restorer::Driver {
   env::Task<Status> Import(const RestoreJob& job) {
     DOHLE_CHECK(job.report.offsets);
     const std::shared_ptr<const RestoredTopic> topic = job.topic;  // The requests borrow from it.
-    const std::vector<kafka::OffsetCommitRequest> commits =
-        PlanImport(job.source->offsets, job.source->catalog, *topic, PartitionIndex(job.report.partition),
-                   job.shards, options.rules);
+    const std::vector<kafka::OffsetCommitRequest> commits = PlanImport(
+        job.source->offsets, job.source->catalog, *topic, PartitionIndex(job.report.partition), job.shards);
     for (const kafka::OffsetCommitRequest& commit : commits) {
       if (job.stop.stopped()) co_return absl::CancelledError("The restore was stopped.");
       const kafka::ErrorCode error = co_await groups.offsets().Import(commit);

@@ -10,7 +10,6 @@
 
 #include "broker/archive/catalog/catalog.h"
 #include "broker/archive/catalog/retention_defaults.h"
-#include "broker/archive/catalog/rules.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/metadata/publisher.h"
 #include "broker/replica/partition/partition_registry.h"
@@ -36,7 +35,6 @@ struct RestorerOptions {
   std::function<env::Task<void>(backup::BrokerReport)> report;
   std::function<RetentionDefaults()> retention;  // Returns the current defaults of this broker.
   bool cluster_allows_partial = false;           // The value of dohle.restore.allow.partial.
-  ArchiveRules rules;
 };
 
 // The owner must register the object as a metadata publisher after the ReplicaSet. During a cluster restore, the work

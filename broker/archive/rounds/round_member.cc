@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/env/time_slice.h"
 
 namespace dohle::archive {
@@ -61,7 +62,7 @@ env::Task<void> RoundMember::Perform(const RoundCommand& command, RoundReport* r
     case RoundStep::kPause:
       DOHLE_CHECK(!pause_.has_value());
       pause_ = {env_.clock.Now(), absl::Milliseconds(command.limit_ms)};
-      if (parts_.rules.pause_coordinators) parts_.gate.CloseUntil(pause_->began + pause_->limit);
+      if (DOHLE_RULE(pause_coordinators)) parts_.gate.CloseUntil(pause_->began + pause_->limit);
       report->shards = co_await parts_.producers(ProducerSelection::kCommitting);
       co_await parts_.source.SampleGroupOffsets();
       break;

@@ -8,7 +8,6 @@
 #include <string>
 
 #include "broker/archive/catalog/catalog_client.h"
-#include "broker/archive/catalog/rules.h"
 #include "broker/archive/rounds/backup_metrics.h"
 #include "broker/archive/rounds/round_messages.h"
 #include "broker/coordinator/runtime/commit_gate.h"
@@ -32,7 +31,6 @@ class RoundMember {
     CatalogClient& catalog;
     const replica::PartitionRegistry& partitions;
     BackupMetrics& metrics;
-    ArchiveRules rules;
     std::function<RetentionDefaults()> retention = nullptr;  // It may be null.
     // Runs before changes are reported, and makes the step fail if it returns an error. It may be null.
     std::function<env::Task<Status>(const std::vector<BackupChange>&)> before_changes = nullptr;

@@ -9,6 +9,7 @@
 #include "broker/storage/files/own_files.h"
 #include "lib/base/backoff.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::archive {
@@ -65,7 +66,7 @@ env::Task<Status> CopyVerifier::Verify(const UnverifiedCopy& copy) {
   bool keeps_segments = false;
   for (const UnverifiedCopy::Part& segment : copy.segments) {
     Status status;
-    if (context_.options.rules.verify_before_move) status = co_await VerifySegment(copy, segment);
+    if (DOHLE_RULE(verify_before_move)) status = co_await VerifySegment(copy, segment);
     // Only current metadata can show that the replicas still have the records that the archive lacks.
     if (segment.end_offset > copy.uploaded_end && context_.options.may_be_outdated())
       status.Update(UnavailableError("the metadata of this broker may be outdated"));

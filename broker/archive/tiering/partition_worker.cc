@@ -4,6 +4,7 @@
 #include "broker/archive/tiering/skip_verifier.h"
 #include "broker/storage/local_retention.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::archive {
@@ -81,8 +82,7 @@ env::Task<void> PersistLogStarts(WorkerContext& context, env::MonotonicTime obse
 // The part of the worker that the log calls on any thread.
 class PartitionWorker::Signals : public storage::UploadListener {
  public:
-  Signals(std::shared_ptr<env::AutoResetEvent> wake, const ArchiveRules& rules)
-      : wake_(std::move(wake)), rules_(rules) {}
+  explicit Signals(std::shared_ptr<env::AutoResetEvent> wake) : wake_(std::move(wake)) {}
 
   void SegmentClosed() override { RequestPass(); }
   bool FollowerWaits() override {
@@ -91,13 +91,13 @@ class PartitionWorker::Signals : public storage::UploadListener {
     return uploads_work;
   }
   Offset ConfirmDrop(Offset wanted) override {
-    if (!rules_.drop_only_committed || !rules_.verify_before_drop) return wanted;
+    if (!DOHLE_RULE(drop_only_committed) || !DOHLE_RULE(verify_before_drop)) return wanted;
     const Offset confirmed = permit.Confirm(wanted);
     if (confirmed < wanted) RequestPass();
     return confirmed;
   }
   storage::VerifiedUploads VerifyForFollower(Offset from, Offset end) override {
-    if (!rules_.verify_before_move) return {end};
+    if (!DOHLE_RULE(verify_before_move)) return {end};
     const storage::VerifiedUploads verified = skips->Request(from, end);
     wake_->Notify();
     return verified;
@@ -125,13 +125,12 @@ class PartitionWorker::Signals : public storage::UploadListener {
 
  private:
   const std::shared_ptr<env::AutoResetEvent> wake_;
-  const ArchiveRules rules_;
 };
 
 PartitionWorker::PartitionWorker(WorkerContext& context, std::shared_ptr<replica::Partition> partition)
     : context_(context),
       partition_(std::move(partition)),
-      signals_(std::make_shared<Signals>(context.wake, context.options.rules)),
+      signals_(std::make_shared<Signals>(context.wake)),
       report_{.name = partition_->name()} {}
 
 void PartitionWorker::OnMetadata(LeaderEpoch leader_epoch) {
@@ -182,7 +181,7 @@ env::Task<StatusOr<StepResult>> PartitionWorker::Step() {
   const bool dormant = !log.ok() || (!log->config->remote_storage_enable && !HasObjects(*archived) &&
                                      log->log_start == log->local_start);
   passes_.OnObserved(archived->sequence, dormant);
-  const Chunk* unusable = dormant || catalog == nullptr || !context_.options.rules.replace_unusable_chunks
+  const Chunk* unusable = dormant || catalog == nullptr || !DOHLE_RULE(replace_unusable_chunks)
                               ? nullptr
                               : FirstUnusableChunk(*catalog, *archived, log->local_start);
   if (log.ok() && catalog != nullptr) {
@@ -227,7 +226,7 @@ env::Task<StatusOr<StepResult>> PartitionWorker::Step() {
 
 TieringStep PartitionWorker::Plan(const ObservedLog& log, const Catalog* catalog, const ArchivedLog& archived,
                                   int64_t now_ms) {
-  PlanOptions options{now_ms, passes_.retention_due(), passes_.settled_start(), context_.options.rules};
+  PlanOptions options{now_ms, passes_.retention_due(), passes_.settled_start()};
   const auto backup =
       context_.options.backup_enabled && catalog != nullptr ? catalog->FindBackup(id_) : nullptr;
   options.reused_from = reused_from_ ? reused_from_ : guard_->reused_from();
@@ -302,8 +301,7 @@ env::Task<StatusOr<StepResult>> PartitionWorker::Synchronize(const ObservedLog& 
   // The replica neither drops the records of an unusable chunk, nor lets a new follower skip them.
   if (unusable != nullptr) range.end_offset = std::max(unusable->base_offset, log.local_start);
   if (reused_from_) range.end_offset = std::min(range.end_offset, *reused_from_);
-  if (!context_.options.rules.drop_only_committed)
-    range = {log.log_start, log.segments.back().base_offset, log.epochs};
+  if (!DOHLE_RULE(drop_only_committed)) range = {log.log_start, log.segments.back().base_offset, log.epochs};
   const StatusOr<Offset> agreed = co_await replica::RecordArchivedRange(*partition_, std::move(range));
   if (!agreed.ok()) co_return agreed.status();
   passes_.OnRangeRecorded(archived.sequence);

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::archive {
 namespace {
@@ -107,7 +108,7 @@ std::optional<TieringStep> PlanReconciliation(const ObservedLog& log, const Arch
     return TieringStep{Action::kReportMissing, has_remote ? std::max(end, log.log_start) : end,
                        log.local_start};
   if (const Offset agreed = options.reused_from.value_or(CommonEnd(log, archived));
-      has_chunks && agreed < end && options.rules.truncate_diverged)
+      has_chunks && agreed < end && DOHLE_RULE(truncate_diverged))
     return TieringStep{log.start_is_certain ? Action::kTruncateArchive : Action::kReportConflict, agreed};
   if (has_gap && has_chunks && log.log_start < end) return TieringStep{Action::kFill, end, log.local_start};
   if (has_gap && has_chunks && options.backup_start < end) return TieringStep();
@@ -136,12 +137,12 @@ std::optional<TieringStep> PlanExpiry(const ObservedLog& log, const ArchivedLog&
   return std::nullopt;
 }
 
-TieringStep PlanUpload(const ObservedLog& log, const ArchivedLog& archived, const ArchiveRules& rules) {
+TieringStep PlanUpload(const ObservedLog& log, const ArchivedLog& archived) {
   const Offset from = NextChunkOffset(log, archived);
   for (const ObservedSegment& segment : ClosedSegments(log)) {
     if (segment.end_offset <= from) continue;
     if (segment.base_offset >= log.delayed_from) break;
-    if (rules.upload_only_stable && segment.end_offset > log.last_stable) break;
+    if (DOHLE_RULE(upload_only_stable) && segment.end_offset > log.last_stable) break;
     return {Action::kUpload, from, segment.end_offset};
   }
   return {};
@@ -162,7 +163,7 @@ TieringStep PlanRecall(const ObservedLog& log, const ArchivedLog& archived) {
 
 TieringStep PlanTiering(const ObservedLog& log, const ArchivedLog& archived, const PlanOptions& options) {
   // A log that is being restored has not diverged from a longer archive. It is going to have the same records.
-  if (log.config->restoring() && options.rules.tiering_waits_for_restore &&
+  if (log.config->restoring() && DOHLE_RULE(tiering_waits_for_restore) &&
       (log.log_end < archived.end_offset() || !log.config->remote_storage_enable))
     return {};
   if (!log.config->remote_storage_enable) {
@@ -176,7 +177,7 @@ TieringStep PlanTiering(const ObservedLog& log, const ArchivedLog& archived, con
   if (log.leader) {
     if (const auto step = PlanReconciliation(log, archived, options)) return *step;
     if (const auto step = PlanExpiry(log, archived, options)) return *step;
-    if (log.config->uploads()) return PlanUpload(log, archived, options.rules);
+    if (log.config->uploads()) return PlanUpload(log, archived);
   }
   return log.config->dohle_remote_log_recall ? PlanRecall(log, archived) : TieringStep();
 }

@@ -7,7 +7,6 @@
 #include <optional>
 
 #include "broker/archive/catalog/catalog.h"
-#include "broker/archive/catalog/rules.h"
 #include "broker/replica/tiered/tiered_log.h"
 
 namespace dohle::archive {
@@ -41,7 +40,6 @@ struct PlanOptions {
   // A log start offset that the followers have had time to adopt. Retention trims the archive only this far, so that
   // the next leader finds the records that it expects.
   Offset settled_start{0};
-  ArchiveRules rules;
   // The start of the partition's backup, which follows the log start offset in each round. A point that was
   // sampled before a deletion still needs the chunks above it.
   Offset backup_start{INT64_MAX};

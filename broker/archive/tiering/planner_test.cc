@@ -2,9 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <random>
 
 #include "broker/archive/catalog/log_change.h"
+#include "lib/base/testing/without_rule.h"
 
 namespace dohle::archive {
 
@@ -43,7 +45,7 @@ struct PlanInput {
   int backup_start = INT32_MAX;
   bool restoring = false;
   int64_t hold_until_ms = 0;
-  ArchiveRules rules;
+  std::optional<RuleId> disabled_rule;
 };
 
 int RecordCount(const std::string& records) { return static_cast<int>(records.size()); }
@@ -105,8 +107,9 @@ ArchivedLog ArchiveOfInput(const PlanInput& in) {
 }
 
 TieringStep PlanOfInput(const PlanInput& in, const ArchivedLog& archived) {
-  return PlanTiering(LogOfInput(in), archived,
-                     {100, in.due, Offset(in.settled), in.rules, Offset(in.backup_start)});
+  std::optional<WithoutRule> without;
+  if (in.disabled_rule) without.emplace(*in.disabled_rule);
+  return PlanTiering(LogOfInput(in), archived, {100, in.due, Offset(in.settled), Offset(in.backup_start)});
 }
 
 struct PlanCase {
@@ -146,7 +149,7 @@ TEST(TieringPlanner, UploadsClosedAndStableSegments) {
       {"other boundaries of a new leader", {.segment_records = 3, .archive = "0000"}, kUpload, 4, 6},
       {"just stable", {.unstable = 5}, kUpload, 0, 2},
       {"open transaction", {.unstable = 6}},
-      {"disabled rule", {.unstable = 6, .rules = {.upload_only_stable = false}}, kUpload, 0, 2},
+      {"disabled rule", {.unstable = 6, .disabled_rule = RuleId::upload_only_stable}, kUpload, 0, 2},
       {"follower", {.leader = false}},
       {"copying is disabled", {.copy = false}},
       {"all chunks expired", {.log_start = 5, .local_start = 5, .archive_start = 2}, kUpload, 5, 6},
@@ -213,7 +216,7 @@ TEST(TieringPlanner, ReconcilesANewLeaderWithTheArchive) {
       {"shorter log", {.log = "000", .archive = "000000"}, kTruncateArchive, 3},
       {"compaction moved an epoch", {.log = "0001111", .archive = "001111"}},
       {"diverged follower", {.log = "0002222", .archive = "000011", .leader = false}},
-      {"disabled rule", {.log = "0002222", .archive = "000011", .rules = {.truncate_diverged = false}}},
+      {"disabled rule", {.log = "0002222", .archive = "000011", .disabled_rule = RuleId::truncate_diverged}},
       {"damaged leader", {.log = "0002222", .archive = "000011", .certain = false}, kReportConflict, 3},
       {"removed records", {.local_start = 4, .archive = "00", .highest_end = 4}, kFill, 2, 4},
       {"no chunk remains", {.local_start = 4, .highest_end = 4}, kTrimArchive, 4},

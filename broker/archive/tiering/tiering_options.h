@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "broker/archive/catalog/rules.h"
 #include "lib/base/ids.h"
 #include "lib/env/task.h"
 #include "lib/kafka/loss.h"
@@ -21,7 +20,6 @@ struct TieringOptions {
   // Returns remote.log.manager.copy.max.bytes.per.second (KIP-956). Null means no limit.
   std::function<double()> copy_rate;
   bool backup_enabled = false;  // If it is true, a chunk is trimmed only after the backup has released it.
-  ArchiveRules rules;
   // Makes the log start offsets of all replicas durable, and returns whether it has succeeded. It may be null.
   std::function<env::Task<bool>()> write_checkpoints;
   // The first function returns the losses of a partition. Chunks that are set aside are reported with the second one,

@@ -2,6 +2,7 @@
 
 #include "lib/base/backoff.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::archive {
 namespace {
@@ -92,7 +93,7 @@ env::Task<StatusOr<PreparedChunk>> Transfers::Prepare(replica::Partition& partit
     co_return absl::AbortedError("the topic has stopped uploading");
   StatusOr<storage::SegmentExport> segment =
       co_await replica::ExportSegment(partition, replaces ? kNoLeaderEpoch : transfer.leader_epoch,
-                                      step.offset, !replaces && options_.rules.upload_only_stable);
+                                      step.offset, !replaces && DOHLE_RULE(upload_only_stable));
   if (!segment.ok()) co_return AsLocalError(segment.status());
   if (replaces && segment->end_offset < step.end) co_return absl::AbortedError("the segment has changed");
   const Offset end = replaces ? step.end : segment->end_offset;

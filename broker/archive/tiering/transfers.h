@@ -31,7 +31,7 @@ class Transfers {
   // All references must outlive this object.
   Transfers(const TieringOptions& options, env::Env& env, const CatalogClient& catalog,
             object_store::ObjectStore& store, ArchiveReader& reader)
-      : options_(options), env_(env), catalog_(catalog), store_(store), reader_(reader) {}
+      : env_(env), catalog_(catalog), store_(store), reader_(reader), quota_(env.clock, options.copy_rate) {}
 
   // Waits for its turn, which comes sooner while `urgent` is set, and performs `transfer`. The arguments must outlive
   // the task, and the catalog must be known. The errors are those of ObjectStore, and the following ones:
@@ -53,7 +53,6 @@ class Transfers {
   env::Task<StatusOr<PreparedChunk>> Prepare(replica::Partition& partition, const Transfer& transfer);
   env::Task<Status> Recall(replica::Partition& partition, const Transfer& transfer);
 
-  const TieringOptions& options_;
   env::Env& env_;
   const CatalogClient& catalog_;
   object_store::ObjectStore& store_;
@@ -63,7 +62,7 @@ class Transfers {
   TransferSlots verifications_{2};
   TransferSlots recalls_{2};
   TransferSlots quota_users_{1};
-  TransferQuota quota_{env_.clock, options_.copy_rate};
+  TransferQuota quota_;
   int64_t store_failures_ = 0;  // The number of consecutive failures, over all partitions.
   env::StopSignal stop_;
 };

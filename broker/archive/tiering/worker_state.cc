@@ -5,6 +5,7 @@
 
 #include "broker/archive/tiering/upload_probe.h"
 #include "lib/base/backoff.h"
+#include "lib/base/rule.h"
 
 namespace dohle::archive {
 namespace {
@@ -72,7 +73,7 @@ PassState::Sync PassState::NextSync(const replica::ObservedLog& log, const Archi
   // The common case is a log that already knows the whole archive.
   const bool known =
       log.agreed_end == archived.end_offset() && refreshed_->recorded_sequence == archived.sequence;
-  return in_doubt || (known && rules_.drop_only_committed) ? Sync::kNone : Sync::kRecordRange;
+  return in_doubt || (known && DOHLE_RULE(drop_only_committed)) ? Sync::kNone : Sync::kRecordRange;
 }
 
 void PassState::OnRefreshed(const replica::ObservedLog& log, int64_t sequence) {

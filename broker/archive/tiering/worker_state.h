@@ -42,8 +42,7 @@ class PassState {
     kRecordRange,    // Tell the replica which of its records are archived.
   };
 
-  explicit PassState(const TieringOptions& options)
-      : retention_interval_(options.retention_interval), rules_(options.rules) {}
+  explicit PassState(const TieringOptions& options) : retention_interval_(options.retention_interval) {}
 
   State state() const { return state_; }
   const WorkerFailures& failures() const { return failures_; }
@@ -94,7 +93,6 @@ class PassState {
   bool in_pass() const { return state_ == State::kRunning || state_ == State::kClosed; }
 
   const absl::Duration retention_interval_;
-  const ArchiveRules rules_;
   State state_ = State::kIdle;
   WorkerFailures failures_;
   std::optional<Refreshed> refreshed_;

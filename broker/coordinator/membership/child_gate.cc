@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/kafka/partition_history.h"
 
 namespace dohle::coordinator {
@@ -64,7 +65,7 @@ bool ChildGate::Filter::Withholds(std::string_view topic, int32_t partition) {
 }
 
 bool ChildGate::Covers(const Group& group) const {
-  return topics_ != nullptr && core_.config.consumer_rules.withhold_children && group.WaitsForParents();
+  return topics_ != nullptr && DOHLE_RULE(withhold_children) && group.WaitsForParents();
 }
 
 bool ChildGate::KeepsKeyOrder(std::string_view topic) const {

@@ -11,6 +11,7 @@
 
 #include "broker/coordinator/membership/member_group.h"
 #include "broker/coordinator/state/shard_core.h"
+#include "lib/base/rule.h"
 
 namespace dohle::coordinator {
 
@@ -41,7 +42,7 @@ class GroupWriter {
     // A member keeps its epoch or moves to that of the target, unless it is a static member that leaves.
     DOHLE_CHECK(current.epoch == member.current.epoch || current.epoch == group_.assignment_epoch() ||
                 current.epoch == kStaticLeaveEpoch);
-    if (core_.config.consumer_rules.wait_for_revocation) {
+    if (DOHLE_RULE(wait_for_revocation)) {
       CheckSoleOwner(member, current.assigned);
       CheckSoleOwner(member, current.revoking);
     }

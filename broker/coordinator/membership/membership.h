@@ -26,6 +26,7 @@
 #include "broker/coordinator/membership/heartbeat_interval.h"
 #include "broker/coordinator/membership/reconciliation.h"
 #include "fmt/format.h"
+#include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {
@@ -180,7 +181,7 @@ template <typename G>
 ErrorCode Membership<G>::AcceptCommit(Group& any, const Call& call, const kafka::OffsetCommitRequest& request,
                                       bool transactional) {
   constexpr int16_t kFirstCommitWithMemberEpoch = 9;
-  if (!core_.config.consumer_rules.validate_commits) return ErrorCode::kNone;
+  if (!DOHLE_RULE(validate_commits)) return ErrorCode::kNone;
   auto& group = static_cast<G&>(any);
   const int32_t epoch = request.generation_id_or_member_epoch;
   if (epoch < 0 && group.member_count() == 0) return ErrorCode::kNone;
@@ -368,8 +369,7 @@ bool Membership<G>::Advance(Writer& writer, const Update& update, const Units* o
   UpdateTarget(writer, address);
   member.session.awaits_target = group.epoch() != group.assignment_epoch() &&
                                  (member.session.awaits_target || update.subscription_changed);
-  auto next = Reconcile(group, member, {owned, update.subscription_changed, reported_epoch},
-                        core_.config.consumer_rules);
+  auto next = Reconcile(group, member, {owned, update.subscription_changed, reported_epoch});
   if (next && !next->revoking.empty() && member.current.revoking.empty() &&
       RevocationPause(group, member) > absl::ZeroDuration())
     next.reset();
@@ -389,8 +389,7 @@ void Membership<G>::UpdateEpoch(Writer& writer, bool force) {
   G& group = writer.group();
   const int64_t hash = RefreshTopics(group);
   if (PrepareEpoch(writer)) force = true;
-  const bool topics_changed =
-      hash != group.metadata_hash() && core_.config.consumer_rules.notice_topic_changes;
+  const bool topics_changed = hash != group.metadata_hash() && DOHLE_RULE(notice_topic_changes);
   // The group epoch is behind only if its record was unreadable. The members' epochs must not go back then.
   if (!force && !topics_changed && group.epoch() >= group.assignment_epoch()) return;
   const int32_t highest = std::max({group.epoch(), group.assignment_epoch(), 0});
@@ -484,14 +483,13 @@ size_t Membership<G>::OnTimer(Group& any, const TimerQueue::Due& due) {
   if (member == nullptr) return 0;
   // A removal can convert the group or look up all of its topics.
   const size_t work_bytes = group.member_bytes() / 64;
-  const ConsumerGroupRules& rules = core_.config.consumer_rules;
   if (due.id == member->session.session_timer) {
     member->session.session_timer = kNoTimer;
-    if (rules.expire_sessions) Remove(group, {member}, "its session has timed out");
+    if (DOHLE_RULE(expire_sessions)) Remove(group, {member}, "its session has timed out");
   } else if (due.id == member->session.rebalance_timer) {
     member->session.rebalance_timer = kNoTimer;
     // A failed write may have reverted the revocation that started the timer.
-    if (rules.expire_revocations && (member->is_classic() || !member->current.revoking.empty()))
+    if (DOHLE_RULE(expire_revocations) && (member->is_classic() || !member->current.revoking.empty()))
       Remove(group, {member}, "it has exceeded its rebalance timeout");
   }
   return work_bytes;

@@ -17,6 +17,7 @@
 #include <optional>
 
 #include "broker/coordinator/membership/member_group.h"
+#include "lib/base/rule.h"
 
 namespace dohle::coordinator {
 
@@ -57,8 +58,7 @@ G::Assignment ExtendRevocation(const G& group, const typename G::Member& member)
 
 template <typename G>
 G::Assignment StepTowardsTarget(const G& group, const typename G::Member& member,
-                                const MemberReport<typename G::Unit>& report,
-                                const ConsumerGroupRules& rules) {
+                                const MemberReport<typename G::Unit>& report) {
   const auto& current = member.current;
   typename G::UnitFilter filter(group, member);
   typename G::Assignment next{.epoch = current.epoch, .previous_epoch = current.previous_epoch};
@@ -93,7 +93,7 @@ G::Assignment StepTowardsTarget(const G& group, const typename G::Member& member
   std::vector<OwnedUnit<typename G::Unit>> granted;
   for (const auto& unit : member.target) {
     if (!filter.Includes(unit) || FindOwned(next.assigned, unit) != nullptr) continue;
-    if (group.BlockerOf(member, unit) == nullptr || !rules.wait_for_revocation) {
+    if (group.BlockerOf(member, unit) == nullptr || !DOHLE_RULE(wait_for_revocation)) {
       granted.push_back({unit, next.epoch});
     } else {
       next.state = ReconciliationState::kUnreleasedPartitions;
@@ -114,8 +114,7 @@ G::Assignment StepTowardsTarget(const G& group, const typename G::Member& member
 // date. For a member that has reached its target, the function takes constant time.
 template <typename G>
 std::optional<typename G::Assignment> Reconcile(const G& group, const typename G::Member& member,
-                                                const MemberReport<typename G::Unit>& report,
-                                                const ConsumerGroupRules& rules) {
+                                                const MemberReport<typename G::Unit>& report) {
   const auto& current = member.current;
   DOHLE_CHECK(group.cache.topics_version.has_value());
   const bool revoking = report.MayOwnRevoked(current);
@@ -123,7 +122,7 @@ std::optional<typename G::Assignment> Reconcile(const G& group, const typename G
       current.state == ReconciliationState::kStable && current.epoch == group.assignment_epoch();
   if ((revoking || at_target) && !report.subscription_changed) return std::nullopt;
   typename G::Assignment next = revoking ? internal::ExtendRevocation(group, member)
-                                         : internal::StepTowardsTarget(group, member, report, rules);
+                                         : internal::StepTowardsTarget(group, member, report);
   if (next == current) return std::nullopt;
   // A member that is revoking units gets no new epoch, and no new unit except for their standbys.
   for (const auto& owned : next.revoking) DOHLE_CHECK(FindOwned(next.assigned, owned.id) == nullptr);

@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/coordinator/state/transaction_rules.h"
 #include "lib/kafka/settings/settings.h"
 
 namespace dohle::coordinator {
@@ -25,18 +24,6 @@ struct GroupSettings {
   int32_t task_offset_interval_ms = 60'000;    // group.streams.task.offset.interval.ms
   int64_t acceptable_recovery_lag = 10'000;    // group.streams.acceptable.recovery.lag
   std::string rack_aware_tags;  // group.streams.rack.aware.assignment.tags, separated by commas
-};
-
-// Simulations disable these rules of the consumer protocol to show that their checkers detect the consequences.
-struct ConsumerGroupRules {
-  bool wait_for_revocation = true;   // A member receives a partition only when no other member owns it.
-  bool validate_commits = true;      // A commit needs a known member and a valid member epoch.
-  bool expire_sessions = true;       // The session timer removes a silent member.
-  bool expire_revocations = true;    // The rebalance timer removes a member that does not revoke.
-  bool notice_topic_changes = true;  // A changed metadata hash raises the group epoch.
-  // These two rules apply to topics that keep the order of their keys, and also to classic groups.
-  bool withhold_children = true;       // A group gets a child only after it has finished the parent.
-  bool start_children_at_zero = true;  // An unannounced growth adds start offsets too.
 };
 
 // The directions in which a group that has members may be converted. An upgrade leads to the consumer protocol.
@@ -59,10 +46,6 @@ struct GroupConfig : kafka::BrokerSettings {
   size_t max_bytes_per_address = size_t{512} << 20;      // For the state that one client address has added.
   size_t max_member_bytes_per_group = size_t{64} << 20;  // For members, subscriptions and assignments.
   size_t max_offset_bytes_per_group = size_t{64} << 20;  // For committed offsets and their metadata.
-
-  // Only tests change these switches.
-  TransactionRules transaction_rules;
-  ConsumerGroupRules consumer_rules;
 };
 
 }  // namespace dohle::coordinator

@@ -7,6 +7,7 @@
 
 #include "broker/coordinator/state/child_admission.h"
 #include "broker/coordinator/state/group_limits.h"
+#include "lib/base/rule.h"
 #include "lib/kafka/growth_announcement.h"
 
 namespace dohle::coordinator {
@@ -246,8 +247,7 @@ bool GrowthAnnouncements::AddStartOffsets(const Call& call, std::string_view gro
                                           std::string_view topic) {
   const std::optional<FuturePartitions> future = FindFuturePartitions(topic);
   std::optional<TopicLookup::OrderedTopic> ordered;
-  if (topics_ != nullptr && core_.config.consumer_rules.start_children_at_zero)
-    ordered = topics_->FindOrdered(topic);
+  if (topics_ != nullptr && DOHLE_RULE(start_children_at_zero)) ordered = topics_->FindOrdered(topic);
   if (!future && !ordered) return true;
   Group* group = core_.FindGroup(group_id);
   if (kafka::IsGrowthGroup(group_id) || group == nullptr || !group->StoresOffsets()) return true;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "lib/base/backoff.h"
+#include "lib/base/rule.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 
@@ -60,7 +61,7 @@ bool RemoveRejectedTargets(const MarkerJob& job, std::vector<MarkerTarget>& targ
 }  // namespace
 
 env::Task<MarkerDelivery> DeliverMarkers(const MarkerJob& job, MarkerTransport& transport,
-                                         env::StopSignal& stop, TransactionRules rules) {
+                                         env::StopSignal& stop) {
   std::vector<MarkerTarget> targets;
   for (const auto& [topic, partitions] : job.partitions) {
     for (const int32_t partition : partitions) targets.push_back({topic, PartitionIndex(partition)});
@@ -80,7 +81,7 @@ env::Task<MarkerDelivery> DeliverMarkers(const MarkerJob& job, MarkerTransport& 
              target.error == kafka::ErrorCode::kUnsupportedForMessageFormat;
     });
     if (RemoveRejectedTargets(job, targets)) delivery = MarkerDelivery::kRejected;
-    if (targets.empty() || !rules.retry_markers) co_return delivery;
+    if (targets.empty() || !DOHLE_RULE(retry_markers)) co_return delivery;
     if (attempt % kMarkerAttemptsPerWarning == 0) {
       log::LimitedWarning(
           "coordinator",

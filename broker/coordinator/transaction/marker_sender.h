@@ -5,7 +5,6 @@
 #include <span>
 #include <string_view>
 
-#include "broker/coordinator/state/transaction_rules.h"
 #include "broker/coordinator/transaction/marker_job.h"
 #include "lib/env/stop_signal.h"
 #include "lib/env/task.h"
@@ -44,6 +43,6 @@ enum class MarkerDelivery {
 // signalled. Unlike Apache Kafka, it retries after all other errors, because the transactional id would otherwise
 // be unusable until its coordinator moves. The arguments must outlive the task.
 env::Task<MarkerDelivery> DeliverMarkers(const MarkerJob& job, MarkerTransport& transport,
-                                         env::StopSignal& stop, TransactionRules rules);
+                                         env::StopSignal& stop);
 
 }  // namespace dohle::coordinator

@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/coordinator/state/transaction_rules.h"
 #include "lib/kafka/settings/settings.h"
 
 namespace dohle::coordinator {
@@ -20,7 +19,6 @@ struct TransactionConfig : kafka::BrokerSettings {
   // The limits on memory apply to new state only. State that is loaded from the log is always accepted.
   size_t max_bytes = size_t{1} << 30;                // For all transactional ids of the broker.
   size_t max_bytes_per_address = size_t{512} << 20;  // For the ids that one client address has created.
-  TransactionRules rules;
 };
 
 }  // namespace dohle::coordinator

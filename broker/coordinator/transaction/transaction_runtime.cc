@@ -113,7 +113,7 @@ void TransactionRuntime::AbortWithProducerId(PartitionIndex shard, std::string t
 }
 
 env::Task<void> TransactionRuntime::RunMarkerJob(MarkerJob job, env::RunningTasks::Hold) {
-  const MarkerDelivery delivery = co_await DeliverMarkers(job, parts_.markers, stop_, config_.rules);
+  const MarkerDelivery delivery = co_await DeliverMarkers(job, parts_.markers, stop_);
   if (delivery == MarkerDelivery::kInterrupted) co_return;
   const bool rejected = delivery == MarkerDelivery::kRejected;
   Driver::Operation operation = [&job, rejected](TransactionShard& shard, RequestId, Instant now) {

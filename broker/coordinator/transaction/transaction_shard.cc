@@ -6,6 +6,7 @@
 
 #include "broker/coordinator/runtime/write_queue.h"
 #include "fmt/format.h"
+#include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/record_batch.h"
 #include "lib/kafka/record_batch_builder.h"
@@ -107,7 +108,7 @@ TransactionShard::Effects TransactionShard::OnLoaded(Instant now) {
   if (!open.empty()) timeout_scan_.due = now.monotonic + TimeoutScanInterval(config_);
   for (const std::string_view id : open) {
     if (!table_.Latest(id)->is_prepared()) continue;
-    if (config_.rules.resend_markers_after_load) {
+    if (DOHLE_RULE(resend_markers_after_load)) {
       StartMarkers(id, now);
     } else {
       Complete(id, now);
@@ -309,7 +310,7 @@ TransactionShard::Effects TransactionShard::AbortIfTimedOut(std::string_view tra
 
 void TransactionShard::AbortTimedOut(std::string_view id, ProducerId unused_producer_id, Instant now) {
   const TransactionState* state = table_.Latest(id);
-  if (state == nullptr || state->status != TransactionStatus::kOngoing || !config_.rules.abort_on_timeout)
+  if (state == nullptr || state->status != TransactionStatus::kOngoing || !DOHLE_RULE(abort_on_timeout))
     return;
   // The wall clock covers the time under earlier coordinators. The monotonic clock ends the transaction even if
   // its start time lies in the future, because the clocks differ or were set back.
@@ -360,7 +361,7 @@ void TransactionShard::ScanForExpiredIds(Instant now) {
 }
 
 TransitionContext TransactionShard::Context(ProducerId unused_producer_id, Instant now) const {
-  return {now.wall_ms, host_.TransactionVersion(), unused_producer_id, config_.rules};
+  return {now.wall_ms, host_.TransactionVersion(), unused_producer_id};
 }
 
 env::MonotonicTime TransactionShard::WriteDeadline(Instant now) const {

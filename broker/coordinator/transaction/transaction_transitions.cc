@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -46,9 +47,9 @@ bool IsInDoubt(const TransactionState& state, const TransitionContext& context) 
 }
 
 // Returns whether a producer with the right id may work with `epoch`.
-bool IsCurrentEpoch(const TransactionState& state, int16_t epoch, const TransactionRules& rules) {
+bool IsCurrentEpoch(const TransactionState& state, int16_t epoch) {
   if (epoch > kLastProducerEpoch) return false;
-  return epoch == state.epoch || (!rules.fence_old_epochs && epoch < state.epoch);
+  return epoch == state.epoch || (!DOHLE_RULE(fence_old_epochs) && epoch < state.epoch);
 }
 
 // Decides the outcome of a transaction. With `bump_epoch`, the markers get the next epoch, so that the leaders
@@ -127,8 +128,7 @@ Transition DecideAdd(const TransactionState& state, const TransactionRequest& re
       request.producer.id == state.next_producer_id && request.producer.id != kNoProducerId;
   if (has_next_id) return Refuse(ErrorCode::kConcurrentTransactions);
   if (request.producer.id != state.producer_id) return Refuse(ErrorCode::kInvalidProducerIdMapping);
-  if (!IsCurrentEpoch(state, request.producer.epoch, context.rules))
-    return Refuse(ErrorCode::kProducerFenced);
+  if (!IsCurrentEpoch(state, request.producer.epoch)) return Refuse(ErrorCode::kProducerFenced);
   if (state.is_prepared()) return Refuse(ErrorCode::kConcurrentTransactions);
 
   PartitionSet missing = PartitionDifference(add.partitions, state.partitions);
@@ -147,7 +147,7 @@ Transition DecideAdd(const TransactionState& state, const TransactionRequest& re
 Transition DecideEndWithSameEpoch(const TransactionState& state, ProducerIdAndEpoch producer, bool commit,
                                   const TransitionContext& context) {
   if (producer.id != state.producer_id) return Refuse(ErrorCode::kInvalidProducerIdMapping);
-  if (!IsCurrentEpoch(state, producer.epoch, context.rules)) return Refuse(ErrorCode::kProducerFenced);
+  if (!IsCurrentEpoch(state, producer.epoch)) return Refuse(ErrorCode::kProducerFenced);
   if (state.is_prepared()) return Refuse(ErrorCode::kConcurrentTransactions);
   if (state.status == TransactionStatus::kOngoing)
     return Prepare(state, commit, /*bump_epoch=*/false, context);
@@ -186,8 +186,7 @@ Transition DecideEndWithNextEpoch(const TransactionState& state, ProducerIdAndEp
   const bool completed = !ongoing && state.status != TransactionStatus::kEmpty && !state.is_retired();
   if (completed && (replaced || producer.epoch + 1 == state.epoch))
     return DecideEndOfCompleted(state, commit, context);
-  if (replaced || !IsCurrentEpoch(state, producer.epoch, context.rules))
-    return Refuse(ErrorCode::kProducerFenced);
+  if (replaced || !IsCurrentEpoch(state, producer.epoch)) return Refuse(ErrorCode::kProducerFenced);
   // A producer whose only Produce request has failed cannot know whether a partition was added, so it may abort
   // a transaction that has not started.
   if (commit && !ongoing) return Refuse(ErrorCode::kInvalidTxnState);

@@ -17,7 +17,6 @@
 #include <optional>
 #include <variant>
 
-#include "broker/coordinator/state/transaction_rules.h"
 #include "broker/coordinator/transaction/transaction_state.h"
 #include "lib/kafka/error_code.h"
 
@@ -68,7 +67,6 @@ struct TransitionContext {
   int64_t now_ms = 0;               // The time on the wall clock.
   int16_t transaction_version = 0;  // The finalized level of the feature.
   ProducerId unused_producer_id = kNoProducerId;
-  TransactionRules rules;
   // The log may have lost epochs of the ids below this one. Only InitProducerId and aborts need it.
   ProducerId end_of_doubtful_producers{0};
 };

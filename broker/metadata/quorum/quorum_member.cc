@@ -7,6 +7,7 @@
 #include "broker/raft/epoch_limit.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/base/rule.h"
 #include "lib/env/blocking_pool.h"
 
 namespace dohle::metadata {
@@ -67,7 +68,6 @@ Status QuorumMember::CreateRaft() {
   config.auto_join = options_.auto_join && options_.is_controller;
   config.random_seed = options_.random != nullptr ? options_.random->Next() : 0;
   config.timeouts = options_.timeouts;
-  config.rules = options_.rules;
   raft_.emplace(std::move(config));
   return OkStatus();
 }
@@ -258,7 +258,7 @@ void QuorumMember::WakeFetches() {
 }
 
 QuorumMember::VoterChangeResult QuorumMember::AwaitVoterChange() {
-  DOHLE_CHECK(voter_change_ == nullptr || !options_.rules.one_change_at_a_time);
+  if (DOHLE_RULE(one_change_at_a_time)) DOHLE_CHECK(voter_change_ == nullptr);
   voter_change_ = std::make_shared<env::OneShot<raft::RaftError>>();
   return voter_change_;
 }

@@ -4,6 +4,7 @@
 #include "broker/metadata/quorum/quorum_member.h"
 #include "broker/metadata/quorum_api.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::metadata {
 namespace {
@@ -51,8 +52,7 @@ env::Task<kafka::VoteResponse> HandleVote(QuorumMember& member, const kafka::Vot
   const Status performed = co_await member.Perform(std::move(result.effects));
   if (!performed.ok()) co_return ErrorResponse<Response>(RaftError::kUnknownServerError);
   if (result.response.granted && !vote.pre_vote) {
-    DOHLE_CHECK(member.raft().election().voted == vote.candidate ||
-                !member.options().rules.leave_older_epoch);
+    if (DOHLE_RULE(leave_older_epoch)) DOHLE_CHECK(member.raft().election().voted == vote.candidate);
     const bool stored = co_await member.StoreElection();
     if (!stored) co_return ErrorResponse<Response>(RaftError::kUnknownServerError);
   }

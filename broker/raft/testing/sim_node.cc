@@ -79,7 +79,6 @@ void SimNode::Start() {
   config.local_endpoints = self().endpoints;
   config.log = &log_;
   config.random_seed = network_.NextSeed();
-  config.rules = options_.rules;
   ++incarnation_;
   raft_.emplace(std::move(config));
   timer_ms_ = INT64_MAX;

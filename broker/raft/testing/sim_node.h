@@ -22,7 +22,6 @@ struct SimOptions {
   int voters = 3;              // Nodes 1 to `voters` start as voters, and the others as observers.
   bool static_voters = false;  // Whether the quorum starts with kraft.version 0.
   bool auto_join = false;      // Whether observers add themselves to the voter set.
-  RaftRules rules;
   bool flush_before_ack = true;
   bool reports_peer_death = true;  // Whether the other nodes get PeerDied when a process dies.
   int64_t fetch_wait_ms = 50;

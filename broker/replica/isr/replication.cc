@@ -1,6 +1,7 @@
 #include "broker/replica/isr/replication.h"
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/kafka/min_in_sync.h"
 
 namespace dohle::replica {
@@ -63,7 +64,8 @@ Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, co
   }
   followers_ = std::move(followers);
   established_replicas_ = kafka::CountEstablishedReplicas(leadership.replicas, leadership.adding_replicas);
-  if (!rules_.ignore_new_replicas) established_replicas_ = static_cast<int32_t>(leadership.replicas.size());
+  if (!DOHLE_RULE(ignore_new_replicas))
+    established_replicas_ = static_cast<int32_t>(leadership.replicas.size());
   must_sync_ = leadership.awaits_sync ? leadership.replicas : std::vector<NodeId>();
   std::erase_if(must_sync_, [&](NodeId id) { return Contains(leadership.removing_replicas, id); });
   if (new_epoch) {
@@ -84,7 +86,7 @@ FollowerFetchResult Replication::OnFetch(const FollowerFetch& fetch, const Leade
                                          BrokerStateOf brokers) {
   const auto found = std::ranges::find(followers_, fetch.follower, &Follower::id);
   if (found == followers_.end()) return FollowerFetchResult::kNotReplica;
-  if (fetch.broker_epoch != BrokerEpoch(-1) && rules_.check_broker_epochs) {
+  if (fetch.broker_epoch != BrokerEpoch(-1) && DOHLE_RULE(check_broker_epochs)) {
     // The fetch comes from before the broker's restart, and the broker may have lost those records since
     // (KIP-903).
     const BrokerState state = brokers(fetch.follower);
@@ -160,11 +162,11 @@ bool Replication::Eligible(const Follower& follower, BrokerStateOf brokers) cons
   const BrokerState state = brokers(follower.id);
   if (!state.alive || state.shutting_down) return false;
   return *follower.broker_epoch == BrokerEpoch(-1) || *follower.broker_epoch == state.epoch ||
-         !rules_.check_broker_epochs;
+         !DOHLE_RULE(check_broker_epochs);
 }
 
 int32_t Replication::EffectiveMinimum(const LeaderView& view) const {
-  if (!rules_.min_in_sync_replicas) return 1;
+  if (!DOHLE_RULE(min_in_sync_replicas)) return 1;
   return kafka::EffectiveMinInSync(view.min_in_sync_replicas, established_replicas_);
 }
 
@@ -181,7 +183,7 @@ Offset Replication::ComputeHighWatermark(const LeaderView& view, BrokerStateOf b
   DOHLE_CHECK(!pending_ || pending_->proposal.isr.leader_epoch == leader_epoch_);
   if (!EnoughInSync(view)) return view.high_watermark;
   Offset committed = own_end_;
-  if (!rules_.high_watermark_waits) return std::max(committed, view.high_watermark);
+  if (!DOHLE_RULE(high_watermark_waits)) return std::max(committed, view.high_watermark);
   for (const Follower& follower : followers_) {
     if (follower.end >= committed) continue;
     // A follower whose addition is pending counts, because the controller may already have added it to the
@@ -222,7 +224,7 @@ std::optional<Replication::Proposal> Replication::ProposeExpansion(NodeId id, co
   // A new leader's high watermark may be too low, but everything that earlier leaders have committed is below
   // the start of its epoch. The follower must therefore reach both offsets.
   const bool lacks = follower->end < view.high_watermark || follower->end < epoch_start_;
-  if (lacks && rules_.join_caught_up) return std::nullopt;
+  if (lacks && DOHLE_RULE(join_caught_up)) return std::nullopt;
   if (!Eligible(*follower, brokers) || IsStalled(*follower, view)) return std::nullopt;
   // Joining could end the reassignment. Producers do not wait for the rebuild, however.
   if (SignalsRebuild(follower->log_start) && EnoughInSync(view)) return std::nullopt;

@@ -14,7 +14,6 @@
 #include "broker/replica/isr/fetch_waiter.h"
 #include "broker/replica/isr/isr_updates.h"
 #include "broker/replica/isr/leadership.h"
-#include "broker/replica/isr/rules.h"
 
 namespace dohle::replica {
 
@@ -66,8 +65,7 @@ class Replication {
   static constexpr int64_t kMaxFetchAgeMs = 1000;
 
   // `self` is this broker, and `max_lag_ms` is replica.lag.time.max.ms.
-  Replication(NodeId self, int64_t max_lag_ms, ReplicationRules rules = {})
-      : self_(self), max_lag_ms_(max_lag_ms), rules_(rules) {}
+  Replication(NodeId self, int64_t max_lag_ms) : self_(self), max_lag_ms_(max_lag_ms) {}
 
   // The effect of a controller response or a metadata update on the pending proposal.
   enum class Outcome : uint8_t {
@@ -204,7 +202,6 @@ class Replication {
 
   const NodeId self_;
   const int64_t max_lag_ms_;
-  const ReplicationRules rules_;
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
   Offset epoch_start_{0};
   PartitionEpoch partition_epoch_{0};

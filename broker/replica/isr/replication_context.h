@@ -29,7 +29,6 @@ struct ReplicationContext {
   std::function<bool(const TopicId&, PartitionIndex, LeaderEpoch epoch)> has_loss_since =
       [](const TopicId&, PartitionIndex, LeaderEpoch) { return false; };
   int64_t max_lag_ms = 30'000;  // replica.lag.time.max.ms
-  ReplicationRules rules;
   metrics::Counter isr_expands;
   metrics::Counter isr_shrinks;
   metrics::Counter failed_isr_updates;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::replica {
 namespace {
@@ -83,7 +84,7 @@ KeyGate::Verdict KeyGate::Judge(const storage::ScannedKeys& keys, const KeyProdu
   // The address is left out, because an approval concerns an application, whose Pods come and go.
   if (!producer.follows_growth) producers_at_risk_.Add(NameOf(producer, /*with_host=*/false), now_ms);
   const bool must_wait = producer.follows_growth || !order_->accepts_late_records;
-  if (closed_ && must_wait && rules_.close_children) return {.retry = true};
+  if (closed_ && must_wait && DOHLE_RULE(close_children)) return {.retry = true};
   AddEvidence(keys, producer, now_ms);
   if (!is_parent_ || !order_->partitioner.has_value()) return {};
   if (keys.partitioner != order_->partitioner || keys.checked_count == 0 ||
@@ -91,11 +92,11 @@ KeyGate::Verdict KeyGate::Judge(const storage::ScannedKeys& keys, const KeyProdu
     return {.retry = true};
   if (keys.moved_at == 0 || keys.moved_at > order_->partitions) return {};
   const bool late = keys.moved_at != switching_to_ || sealed_;
-  if (late && !order_->accepts_late_records && rules_.refuse_late_records)
+  if (late && !order_->accepts_late_records && DOHLE_RULE(refuse_late_records))
     return {.late = true, .refuse = true};
   if (!late) quiet_at_ms_ = std::max(quiet_at_ms_, now_ms + producer.throttle_ms + kQuietMs);
   const bool refresh = producer.follows_growth && now_ms >= next_refresh_ms_ && now_ms <= last_refresh_ms_ &&
-                       rules_.refresh_clients;
+                       DOHLE_RULE(refresh_clients);
   if (refresh) next_refresh_ms_ = now_ms + kRefreshIntervalMs;
   return {.late = late, .refresh = refresh};
 }
@@ -122,7 +123,7 @@ KeyProgress KeyGate::Advance(LeaderEpoch epoch, Offset log_end, Offset high_wate
   }
   if (switching_to_ == 0) return result;
   sealed_ = sealed_ || now_ms >= std::min(quiet_at_ms_, deadline_ms_);
-  if (!barrier_.has_value() && (sealed_ || !rules_.barrier_covers_moved_keys)) barrier_ = log_end;
+  if (!barrier_.has_value() && (sealed_ || !DOHLE_RULE(barrier_covers_moved_keys))) barrier_ = log_end;
   // A record that is not committed may be lost, and its retry would then be late. That is reported, and
   // does not justify a longer pause.
   if (sealed_ && (high_watermark >= *barrier_ || now_ms >= deadline_ms_))

@@ -14,7 +14,6 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/replica/isr/rules.h"
 #include "broker/storage/key_scan.h"
 #include "lib/kafka/key_order.h"
 
@@ -71,8 +70,8 @@ class KeyGate {
     bool refresh = false;  // The batch may be stored, but its producer seems to have missed the growth.
   };
 
-  // `rules` must outlive this object. Configure() must precede the other calls.
-  KeyGate(PartitionIndex partition, const ReplicationRules& rules) : partition_(partition), rules_(rules) {}
+  // Configure() must precede the other calls.
+  explicit KeyGate(PartitionIndex partition) : partition_(partition) {}
 
   // Applies the topic's settings. Followers call it too, so that elections cannot prolong a switch.
   void Configure(std::shared_ptr<const kafka::KeyOrder> order, int64_t now_ms);
@@ -112,7 +111,6 @@ class KeyGate {
   void AddEvidence(const storage::ScannedKeys& keys, const KeyProducer& producer, int64_t now_ms);
 
   const PartitionIndex partition_;
-  const ReplicationRules& rules_;
   std::shared_ptr<const kafka::KeyOrder> order_;
   bool closed_ = false;
   bool is_parent_ = false;

@@ -49,8 +49,7 @@ class KeyGateTest : public ::testing::Test {
     return progress.barriers.empty() ? -1 : progress.barriers.back().offset.value();
   }
 
-  const ReplicationRules rules_{};
-  KeyGate gate_{PartitionIndex(0), rules_};
+  KeyGate gate_{PartitionIndex(0)};
   std::shared_ptr<kafka::KeyOrder> order_;
   LeaderEpoch epoch_{3};
   int64_t now_ms_ = 1'000;
@@ -138,7 +137,7 @@ TEST_F(KeyGateTest, AClosedChildFailsNoSendOfAProducerThatCannotWait) {
   for (const bool accepts : {true, false}) {
     kafka::KeyOrder order = OrderWith("2>4:?,?", 4);
     order.accepts_late_records = accepts;
-    KeyGate child(PartitionIndex(2), rules_);
+    KeyGate child(PartitionIndex(2));
     child.Configure(std::make_shared<kafka::KeyOrder>(order), now_ms_);
     EXPECT_TRUE(child.Judge({}, {}, epoch_, now_ms_).retry);
     EXPECT_EQ(child.Judge({}, {.follows_growth = false}, epoch_, now_ms_).retry, !accepts);
@@ -164,7 +163,7 @@ TEST_F(KeyGateTest, LowersABarrierBeyondTheLog) {
 
 TEST_F(KeyGateTest, AChildIsClosedUntilItsOwnParentHasABarrier) {
   for (const int32_t child : {2, 3}) {
-    KeyGate gate(PartitionIndex(child), rules_);
+    KeyGate gate{PartitionIndex(child)};
     gate.Configure(std::make_shared<kafka::KeyOrder>(OrderWith("2>4:5,?", 4)), now_ms_);
     EXPECT_EQ(gate.Judge({}, {}, epoch_, now_ms_).retry, child == 3);
   }

@@ -21,7 +21,7 @@ class LeaderState {
   // `self` is this broker. `local` and `context` must outlive the object. The caller must call
   // ApplyMetadata() before any other method.
   LeaderState(NodeId self, LocalLog& local, const ReplicationContext& context)
-      : local_(local), context_(context), replication_(self, context.max_lag_ms, context.rules) {}
+      : local_(local), context_(context), replication_(self, context.max_lag_ms) {}
 
   Replication& replication() { return replication_; }
   // Returns the argument that most methods of Replication need. The log must be present.

@@ -3,6 +3,7 @@
 #include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/local_retention.h"
 #include "broker/storage/remote_log.h"
+#include "lib/base/rule.h"
 
 namespace dohle::replica {
 namespace {
@@ -113,13 +114,12 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
                   FetchedPartition& fetched) {
   DOHLE_CHECK(local.usable());
   const storage::Log& log = local.log();
-  const ReplicationRules& rules = role.context().rules;
   fetched.high_watermark = local.high_watermark();
   fetched.last_stable_offset = local.LastStableOffset();
   fetched.log_start_offset = log.log_start_offset();
   const bool for_broker = options.follower || options.from_debugging_replica || options.for_rebuild;
   if (for_broker && (local.GapsExpected() || local.damage().damaged())) fetched.compaction = log.compaction();
-  if (options.last_fetched_epoch != kNoLeaderEpoch && rules.find_divergence) {
+  if (options.last_fetched_epoch != kNoLeaderEpoch && DOHLE_RULE(find_divergence)) {
     const storage::EpochEnd end = log.EndOffsetForEpoch(options.last_fetched_epoch);
     const bool unknown = end.epoch == kNoLeaderEpoch || end.end_offset == kNoOffset;
     if (unknown || options.offset < log.log_start_offset()) {
@@ -134,10 +134,10 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   storage::ReadOptions read;
   read.offset = options.offset;
   read.max_bytes = options.max_bytes;
-  const bool stable_only = options.read_committed && rules.read_below_last_stable_offset;
+  const bool stable_only = options.read_committed && DOHLE_RULE(read_below_last_stable_offset);
   read.upper_bound = stable_only ? fetched.last_stable_offset : local.high_watermark();
   const bool repairs = options.from_debugging_replica && options.last_fetched_epoch != kNoLeaderEpoch;
-  if (options.follower || repairs || !rules.read_below_high_watermark)
+  if (options.follower || repairs || !DOHLE_RULE(read_below_high_watermark))
     read.upper_bound = log.log_end_offset();
   DOHLE_CHECK(read.upper_bound <= log.log_end_offset());
   fetched.at_end = options.offset >= read.upper_bound;
@@ -147,7 +147,7 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   read.may_block = may_block;
   read.check_newest_offsets = !for_broker;  // A broker checks the offsets of the batches that it copies.
   read.may_read_remote = !options.from_debugging_replica;
-  read.aborted_transactions = options.read_committed && rules.list_aborted_transactions;
+  read.aborted_transactions = options.read_committed && DOHLE_RULE(list_aborted_transactions);
   auto result = ReadUndamaged(local, role, read, options);
   if (result.ok() && result->remote != nullptr && options.follower) {
     // A follower copies only the local log (KIP-405).

@@ -3,6 +3,7 @@
 #include "broker/replica/partition/archive_leader.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
+#include "lib/base/rule.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/control_record.h"
 
@@ -93,7 +94,7 @@ void Partition::ConfigureKeyGate(const std::shared_ptr<const storage::LogConfig>
     has_key_samples_.store(false, std::memory_order_relaxed);
     return;
   }
-  if (key_gate_ == nullptr) key_gate_ = std::make_unique<KeyGate>(name().partition, role_.context().rules);
+  if (key_gate_ == nullptr) key_gate_ = std::make_unique<KeyGate>(name().partition);
   key_gate_->Configure(std::shared_ptr<const kafka::KeyOrder>(config, &*config->key_order),
                        role_.context().NowMs());
 }
@@ -229,8 +230,7 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
                                                        const kafka::TransactionMarker* marker,
                                                        bool only_duplicates, bool may_block) {
   storage::Log& log = local_.log();
-  const ReplicationRules& rules = role_.context().rules;
-  auto origin = rules.check_sequences ? options.origin : storage::AppendOrigin::kCoordinator;
+  auto origin = DOHLE_RULE(check_sequences) ? options.origin : storage::AppendOrigin::kCoordinator;
   if (origin == storage::AppendOrigin::kClient && options.verification != nullptr &&
       options.verification->bumps_epoch)
     origin = storage::AppendOrigin::kClientWithEpochPerTransaction;
@@ -254,8 +254,7 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
   const storage::BatchHeader batch = storage::DecodeBatchHeader(batches.data());
   if (!batch.transactional() || log.HasOngoingTransaction(batch.producer_id, batch.producer_epoch))
     return append();
-  if (auto rejected = guards_->Check(batch, origin, *options.verification, log.producers(),
-                                     rules.check_verification_guard))
+  if (auto rejected = guards_->Check(batch, origin, *options.verification, log.producers()))
     return *std::move(rejected);
   StatusOr<storage::AppendResult> appended = append();
   if (appended.ok() && appended->bytes > 0)
@@ -333,7 +332,7 @@ Status Partition::CheckOrder(std::span<const char> batches) {
 
 void Partition::OnAppend(Appended& result, int64_t now_ms, Notifications& notifications) {
   DOHLE_CHECK(role_.led_since(result.leader_epoch));
-  result.flush_due = result.flush_due && role_.context().rules.flush_before_response;
+  result.flush_due = result.flush_due && DOHLE_RULE(flush_before_response);
   local_.OnAppend(result.bytes, now_ms);
   LeaderState* leader = role_.leader_state();
   if (leader != nullptr) leader->OnAppend(result, notifications);

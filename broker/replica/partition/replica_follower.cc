@@ -6,6 +6,7 @@
 #include "broker/storage/set_aside.h"
 #include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/log.h"
+#include "lib/base/rule.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/link/messages.h"
 
@@ -96,12 +97,12 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
       replaces_others && start < log.log_end_offset() && log.compaction().Withholds(start);
   // The fetch offset confirms the records to the leader, but their flush may have failed or still be in progress.
   const bool flush_due =
-      storage::SafeEndOffset(log) < log.log_end_offset() && role_.context().rules.flush_before_response;
+      storage::SafeEndOffset(log) < log.log_end_offset() && DOHLE_RULE(flush_before_response);
   const bool must_sync =
       flush_due ||
       (replaces_others && leadership.awaits_sync && !catch_up_.HasSyncedIn(leadership.leader_epoch)) ||
       (catch_up_.MustSync(leadership.leader_epoch, log.recovery_point(), log.log_end_offset()) &&
-       role_.context().rules.sync_before_joining) ||
+       DOHLE_RULE(sync_before_joining)) ||
       sync_token_ == pending_checkpoint_token_.load();
   co_return FetchPosition{.leader = role_.leads() ? kNoNode : VisibleLeader(leadership.leader),
                           .leader_epoch = leadership.leader_epoch,
@@ -176,7 +177,7 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
       SelectBatchesToAppend(batches, {log.log_end_offset(), leader_epoch, local_.GapsExpected()});
   StatusOr<storage::AppendResult> appended = storage::AppendResult();
   Status admitted = selected.status();
-  if (selected.ok() && !selected->empty() && role_.context().rules.rebuild_stale_followers) {
+  if (selected.ok() && !selected->empty() && DOHLE_RULE(rebuild_stale_followers)) {
     const bool suggests_compaction = log.config().cleanup_compact || StartsWithGap(*selected, log);
     const CopySource::Decision decision = copy_source_.OnFetch(
         {leader_epoch, leader_compaction, log.log_end_offset(), HasNoLocalRecords(log), suggests_compaction},

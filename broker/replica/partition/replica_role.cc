@@ -2,6 +2,7 @@
 
 #include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/registry/recovered_tail.h"
+#include "lib/base/rule.h"
 
 namespace dohle::replica {
 namespace {
@@ -112,8 +113,8 @@ Replication::Outcome ReplicaRole::OnIsrUpdateResult(uint64_t id, const IsrUpdate
 }
 
 Offset ReplicaRole::DurableEnd() const {
-  return context_.rules.flush_before_response ? storage::SafeEndOffset(local_.log())
-                                              : local_.log().log_end_offset();
+  return DOHLE_RULE(flush_before_response) ? storage::SafeEndOffset(local_.log())
+                                           : local_.log().log_end_offset();
 }
 
 void ReplicaRole::UpdateDurableEnd(Offset end, Notifications& notifications) {

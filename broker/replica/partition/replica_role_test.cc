@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/replica/testing/test_lead.h"
+#include "lib/base/testing/without_rule.h"
 
 namespace dohle::replica {
 namespace {
@@ -63,7 +64,7 @@ TEST_F(ReplicaRoleTest, ToleratesAnIsrThatIsNoSubsetOfTheReplicas) {
   EXPECT_EQ(proposal->isr.in_sync_replicas.size(), 1U);
 }
 
-TEST_F(ReplicaRoleTest, TakesItsRulesFromTheContext) {
+TEST_F(ReplicaRoleTest, AcceptsAppendsBelowTheMinimumIsrOnlyWithoutTheRule) {
   config_.min_insync_replicas = 2;
   local_.log().set_config(std::make_shared<const storage::LogConfig>(config_));
   const Leadership shrunk{NodeId(1), LeaderEpoch(0), PartitionEpoch(0), {NodeId(1)}, {NodeId(1), NodeId(2)}};
@@ -71,7 +72,7 @@ TEST_F(ReplicaRoleTest, TakesItsRulesFromTheContext) {
   ASSERT_TRUE(role_.Apply(shrunk, notifications).ok());
   EXPECT_EQ(ErrorCodeOf(role_.CheckAppend(/*acks_all=*/true)), kafka::ErrorCode::kNotEnoughReplicas);
 
-  context_.rules.min_in_sync_replicas = false;
+  const WithoutRule without(RuleId::min_in_sync_replicas);
   ReplicaRole careless(NodeId(1), local_, context_);
   ASSERT_TRUE(careless.Apply(shrunk, notifications).ok());
   EXPECT_TRUE(careless.CheckAppend(/*acks_all=*/true).ok());

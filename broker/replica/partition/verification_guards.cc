@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::replica {
 
@@ -26,11 +27,9 @@ std::shared_ptr<const kafka::VerificationGuard> VerificationGuards::Issue(Produc
   return guard;
 }
 
-std::optional<storage::AppendResult> VerificationGuards::Check(const storage::BatchHeader& batch,
-                                                               storage::AppendOrigin origin,
-                                                               const kafka::AppendVerification& verification,
-                                                               const storage::ProducerStates& producers,
-                                                               bool check_guard) const {
+std::optional<storage::AppendResult> VerificationGuards::Check(
+    const storage::BatchHeader& batch, storage::AppendOrigin origin,
+    const kafka::AppendVerification& verification, const storage::ProducerStates& producers) const {
   using kafka::ErrorCode;
   DOHLE_CHECK(batch.transactional() &&
               !producers.HasOngoingTransaction(batch.producer_id, batch.producer_epoch));
@@ -42,7 +41,7 @@ std::optional<storage::AppendResult> VerificationGuards::Check(const storage::Ba
   const auto entry = entries_.find({batch.producer_id, batch.producer_epoch});
   const bool guarded = verification.guard != nullptr && entry != entries_.end() &&
                        entry->second.guard.lock() == verification.guard;
-  if (!guarded && check_guard) {
+  if (!guarded && DOHLE_RULE(check_verification_guard)) {
     return storage::AppendResult{
         .rejection = ErrorCode::kInvalidTxnState,
         .rejection_reason = fmt::format("The transaction of producer {} ended before its batch arrived",

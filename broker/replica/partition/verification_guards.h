@@ -25,11 +25,10 @@ class VerificationGuards {
                                                         int32_t base_sequence, LeaderEpoch leader_epoch);
 
   // Returns the rejection for `batch`, or nothing if the log should decide. `batch` must be transactional and
-  // must not belong to an open transaction. If `check_guard` is false, a revoked guard is accepted.
+  // must not belong to an open transaction.
   std::optional<storage::AppendResult> Check(const storage::BatchHeader& batch, storage::AppendOrigin origin,
                                              const kafka::AppendVerification& verification,
-                                             const storage::ProducerStates& producers,
-                                             bool check_guard) const;
+                                             const storage::ProducerStates& producers) const;
 
   // Records that the producer's transaction is now open, so that its batches need no guard.
   void OnTransactionOpened(ProducerId producer, ProducerEpoch epoch) { entries_.erase({producer, epoch}); }

@@ -5,6 +5,7 @@
 #include "broker/replica/tiered/tiered_log.h"
 #include "broker/storage/repair/segment_repair.h"
 #include "broker/storage/tiered/tier_state.h"
+#include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/record_batch.h"
@@ -289,10 +290,9 @@ env::Task<bool> ReplicaRepairer::RepairNext(Partition& partition, bool may_use_b
     if (!replica.leadership.replicas.empty()) attempt.damage = replica.damage.NextRepair(NowMs());
     attempt.leadership = replica.leadership;
     attempt.high_watermark = replica.high_watermark;
-    const ReplicationRules& rules = partition.role().context().rules;
     attempt.may_give_up =
-        attempt.damage && ((rules.give_up_lost_segments && IsLostSegment(replica.log, *attempt.damage)) ||
-                           (rules.give_up_corrupt_batches && IsCorrupt(replica.log, *attempt.damage)));
+        attempt.damage && (IsLostSegment(replica.log, *attempt.damage) ||
+                           (DOHLE_RULE(give_up_corrupt_batches) && IsCorrupt(replica.log, *attempt.damage)));
     if (attempt.may_give_up && attempt.damage->kind == Damage::Kind::kMissing)
       replica.damage.MarkLost(*attempt.damage);
     // A recall must not drop a damaged segment, because the archive can be deleted at any moment. The leader copies

@@ -17,6 +17,7 @@
 #include "broker/server/config/internal_topics.h"
 #include "broker/server/handlers/metadata_lookup.h"
 #include "broker/server/node/auto_topic_creation.h"
+#include "lib/base/rule.h"
 #include "lib/base/string_map.h"
 #include "lib/env/sleep.h"
 #include "lib/env/time_slice.h"
@@ -114,8 +115,7 @@ bool HidesClosedLeaders(const kafka::KeyOrder& order, std::string_view software)
 
 MetadataResponse::MetadataResponseTopic DescribeMetadata(const RequestContext& context,
                                                          const MetadataImage& image,
-                                                         const metadata::TopicImage& topic, bool operations,
-                                                         const replica::ReplicationRules& rules) {
+                                                         const metadata::TopicImage& topic, bool operations) {
   MetadataResponse::MetadataResponseTopic described;
   described.name = kafka::Text::Copy(topic.name);
   described.topic_id = topic.id;
@@ -125,11 +125,11 @@ MetadataResponse::MetadataResponseTopic DescribeMetadata(const RequestContext& c
   const std::optional<kafka::KeyOrder> order = image.KeyOrderOf(&topic);
   const kafka::KeyGrowth::Stage stage = order ? order->growths.stage() : kafka::KeyGrowth::Stage::kDone;
   // Another broker may already have told the client the new number of partitions.
-  if (stage == kafka::KeyGrowth::Stage::kPreparing && rules.hide_prepared_growths) {
+  if (stage == kafka::KeyGrowth::Stage::kPreparing && DOHLE_RULE(hide_prepared_growths)) {
     described.error_code = Code(ErrorCode::kLeaderNotAvailable);
     return described;
   }
-  const bool hides_leaders = stage == kafka::KeyGrowth::Stage::kSwitching && rules.close_children &&
+  const bool hides_leaders = stage == kafka::KeyGrowth::Stage::kSwitching && DOHLE_RULE(close_children) &&
                              HidesClosedLeaders(*order, context.connection.client_software_name);
   const int32_t count = topic.partition_count();
   described.partitions.reserve(static_cast<size_t>(count));
@@ -285,16 +285,15 @@ MetadataResponse RefuseRequest(const MetadataRequest& request) {
 
 MetadataResponse::MetadataResponseTopic DescribeOneTopic(
     const RequestContext& context, const MetadataImage& image,
-    const MetadataRequest::MetadataRequestTopic& requested, bool operations,
-    const replica::ReplicationRules& rules) {
+    const MetadataRequest::MetadataRequestTopic& requested, bool operations) {
   if (IsRequestedById(requested)) {
     const metadata::TopicImage* topic = image.topics.Find(requested.topic_id);
-    if (topic != nullptr) return DescribeMetadata(context, image, *topic, operations, rules);
+    if (topic != nullptr) return DescribeMetadata(context, image, *topic, operations);
     return FailedTopicId(requested.topic_id, ErrorCode::kUnknownTopicId);
   }
   const std::string_view name = requested.name->view();
   if (const metadata::TopicImage* topic = image.topics.Find(name))
-    return DescribeMetadata(context, image, *topic, operations, rules);
+    return DescribeMetadata(context, image, *topic, operations);
   // An unknown topic is also reported if automatic creation has just failed, because most clients do not retry
   // after other errors.
   auto missing = FailedTopic(name, metadata::TopicNameProblem(name) ? ErrorCode::kInvalidTopicException
@@ -380,7 +379,7 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
   const bool all =
       !request.topics || (context.api_version < kFirstVersionWithNullForAll && request.topics->empty());
   image = metadata.Current();
-  if (components.rules.hide_prepared_growths && ShouldAwaitGrowth(*image, topics, all))
+  if (DOHLE_RULE(hide_prepared_growths) && ShouldAwaitGrowth(*image, topics, all))
     image = co_await WaitForGrowths(context, metadata, topics, all);
   AddReachableBrokers(context, config.node_id, components.departed_brokers, *image, &response);
   response.cluster_id = kafka::Text::Copy(components.cluster_id);
@@ -398,7 +397,7 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
       const bool visible =
           IsAllowed(context, AclOperation::kDescribe, AclResource::Topic(topic.name), Audit::kIfAllowed);
       if (visible) {
-        response.topics.push_back(DescribeMetadata(context, *image, topic, operations, components.rules));
+        response.topics.push_back(DescribeMetadata(context, *image, topic, operations));
         response_bytes += DescriptionBytes(response.topics.back());
       }
       if (!slice.IsOver(1 + (visible ? topic.partitions.size() : 0))) continue;
@@ -408,7 +407,7 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
     co_return response;
   }
   for (const auto* topic : topics) {
-    response.topics.push_back(DescribeOneTopic(context, *image, *topic, operations, components.rules));
+    response.topics.push_back(DescribeOneTopic(context, *image, *topic, operations));
     if (!response.topics.back().partitions.empty())
       context.connection.usage.OnRead(response.topics.back().topic_id);
     response_bytes += DescriptionBytes(response.topics.back());

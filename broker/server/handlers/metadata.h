@@ -5,7 +5,6 @@
 #include <string>
 
 #include "broker/metadata/metadata_log.h"
-#include "broker/replica/isr/rules.h"
 #include "broker/server/api/api_table.h"
 #include "broker/server/config/broker_config.h"
 #include "broker/server/node/departed_brokers.h"
@@ -25,7 +24,6 @@ struct MetadataComponents {
   const DepartedBrokers& departed_brokers;
   SuspectedBrokers& suspected_brokers;
   const ProgressMonitor* progress = nullptr;  // It may be null in tests.
-  replica::ReplicationRules rules = {};
 };
 
 env::Task<kafka::MetadataResponse> HandleMetadata(RequestContext& context,

@@ -5,6 +5,7 @@
 
 #include "broker/server/metrics/catalogue.h"
 #include "broker/server/participant/marker_writer.h"
+#include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 #include "lib/env/time_slice.h"
@@ -127,7 +128,7 @@ env::Task<void> TransactionVerifier::Confirm(const TransactionalProducer& produc
         transaction.verify_only && reply.coordinator_epoch < unverified[i].marker_coordinator_epoch;
     if (append.error == ErrorCode::kNone && outdated) append.error = ErrorCode::kCoordinatorNotAvailable;
     if (append.error == ErrorCode::kNone && unverified[i].follows_open_transaction &&
-        options_.abort_unmarked_transactions) {
+        DOHLE_RULE(abort_unmarked_transactions)) {
       const bool may_begin = co_await AbortEarlierTransaction(producer, *append.partition);
       if (!may_begin) append.error = ErrorCode::kCoordinatorNotAvailable;
     }

@@ -64,7 +64,6 @@ class TransactionVerifier {
         write_marker;
     // Does the same as MarkerWriter::RecordLoss(). It must not be null.
     std::function<env::Task<Status>(kafka::Loss)> record_loss;
-    bool abort_unmarked_transactions = true;  // See replica::ReplicationRules.
   };
 
   // The references must outlive this object.

@@ -6,6 +6,7 @@
 #include "broker/server/dead_letters/dead_letter_writer.h"
 #include "broker/server/share_fetch/checked_state.h"
 #include "broker/server/share_fetch/fetched_batches.h"
+#include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 
@@ -153,9 +154,8 @@ env::Task<void> ShareLeader::Load() {
   if (!log.leader || !leads.ok()) co_return Retire(ErrorCode::kNotLeaderOrFollower);
   const uint64_t ticket = TakeSessionChanges(/*is_idle=*/false).first;
   env::Task<share::PersisterResult> read =
-      context_.rules.check_progress
-          ? ReadCheckedState(context_.persister, key_, *partition_, log.leader_epoch)
-          : context_.persister.Read(key_, log.leader_epoch);
+      DOHLE_RULE(check_progress) ? ReadCheckedState(context_.persister, key_, *partition_, log.leader_epoch)
+                                 : context_.persister.Read(key_, log.leader_epoch);
   share::PersisterResult stored = co_await std::move(read);
   StatusOr<Offset> reset_offset = stored.state.start_offset;
   if (stored.error == ErrorCode::kNone && *reset_offset < Offset(0)) reset_offset = co_await ResetOffset(log);
@@ -168,7 +168,7 @@ env::Task<void> ShareLeader::Load() {
   }
   const env::LaneGuard in_lane = co_await lane_.Enter();
   stored.state.leader_epoch = leader_epoch_ = log.leader_epoch;
-  state_.emplace(stored.state, *reset_offset, context_.rules);
+  state_.emplace(stored.state, *reset_offset);
   state_->set_settings(initial_settings_.delivery);
   verified_ticket_ = ticket;
   stale_at_ms_ = NowMs() + kVerificationIntervalMs;

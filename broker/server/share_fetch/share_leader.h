@@ -40,7 +40,6 @@ struct ShareLeaderContext {
   DeadLetterWriter& dead_letters;
   // Returns the offset of the first record whose timestamp is at least `timestamp_ms`, or kNoOffset if none is.
   std::function<env::Task<StatusOr<Offset>>(TopicPartition, int64_t timestamp_ms)> find_offset;
-  share::DeliveryRules rules;
   // From half of this memory on, each leader has only a few records in flight, so that no group can take all of it.
   // Beyond the limit, the leaders start no further deliveries.
   int64_t max_memory_bytes = kDefaultMaxMemoryBytes;

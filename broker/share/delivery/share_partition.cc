@@ -4,6 +4,7 @@
 
 #include "lib/base/backoff.h"
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 
 namespace dohle::share {
 namespace {
@@ -15,7 +16,7 @@ using Write = RecordRun::Write;
 constexpr int64_t kWriteRetryDelayMs = 1000;
 constexpr Backoff kDeadLetterBackoff = Backoff::FromMs(100, 2000);
 constexpr size_t kMaxDeadLetterRanges = 1000;
-// The delay of a write if DeliveryRules::store_before_confirming is off.
+// The delay of a write if a test has disabled the rule store_before_confirming.
 constexpr int64_t kUnsafeWriteDelayMs = 5000;
 // Larger values in a stored state are damaged, and would overflow.
 constexpr Offset kMaxStoredOffset{INT64_MAX / 2};
@@ -79,16 +80,15 @@ bool AreWellFormed(std::span<const AcknowledgementBatch> batches, bool allows_re
   return true;
 }
 
-SharePartition::SharePartition(const ShareState& stored, Offset reset_offset, DeliveryRules rules)
-    : rules_(rules),
-      state_epoch_(stored.state_epoch),
+SharePartition::SharePartition(const ShareState& stored, Offset reset_offset)
+    : state_epoch_(stored.state_epoch),
       leader_epoch_(stored.leader_epoch),
       records_(
           std::min(stored.start_offset >= Offset(0) ? stored.start_offset : reset_offset, kMaxStoredOffset)),
       stored_start_(records_.start()),
       written_start_(records_.start()) {
   DOHLE_CHECK(records_.start() >= Offset(0));
-  if (stored.start_offset < Offset(0) && rules_.persist_start_offset) {
+  if (stored.start_offset < Offset(0) && DOHLE_RULE(persist_start_offset)) {
     stored_start_ = kNoOffset;
     write_due_ms_ = 0;
   }
@@ -111,8 +111,8 @@ SharePartition::SharePartition(const ShareState& stored, Offset reset_offset, De
 
 bool SharePartition::MayAcquire(const RecordRun& run, MemberHandle member) const {
   if (run.state == DeliveryState::kAvailable) return true;
-  return !rules_.lock_acquired_records && run.state == DeliveryState::kAcquired && !run.acknowledgement &&
-         run.delivery_count == 1 && member != kNoMember && member != run.member;
+  return !DOHLE_RULE(lock_acquired_records) && run.state == DeliveryState::kAcquired &&
+         !run.acknowledgement && run.delivery_count == 1 && member != kNoMember && member != run.member;
 }
 
 std::optional<ReadPlan> SharePartition::PlanRead(const AcquireOptions& options) const {
@@ -125,7 +125,7 @@ std::optional<ReadPlan> SharePartition::PlanRead(const AcquireOptions& options) 
     plan->offsets = first.value() + records - plan->offset.value();
     wanted -= records;
   };
-  if (records_.available() > 0 || !rules_.lock_acquired_records) {
+  if (records_.available() > 0 || !DOHLE_RULE(lock_acquired_records)) {
     records_.Visit(records_.start(), records_.end(), [&](const RecordRun& run) {
       if (!MayAcquire(run, options.member)) return true;
       const bool is_isolated = IsIsolated(run.delivery_count, settings_);
@@ -262,7 +262,7 @@ AcknowledgeResult SharePartition::Acknowledge(MemberHandle member,
     }
   }
   if (!needs_write) return {};
-  if (!rules_.store_before_confirming) {
+  if (!DOHLE_RULE(store_before_confirming)) {
     records_.DropFinished();
     RequestWrite(now_ms + kUnsafeWriteDelayMs);
     return {};
@@ -273,8 +273,8 @@ AcknowledgeResult SharePartition::Acknowledge(MemberHandle member,
 
 DeliveryState SharePartition::StateAfterRelease(RecordRun& run) const {
   const bool has_attempts_left = run.delivery_count < settings_.delivery_count_limit;
-  return has_attempts_left && rules_.keep_unfinished_records ? DeliveryState::kAvailable
-                                                             : GiveUp(run, Cause::kDeliveryLimit);
+  return has_attempts_left && DOHLE_RULE(keep_unfinished_records) ? DeliveryState::kAvailable
+                                                                  : GiveUp(run, Cause::kDeliveryLimit);
 }
 
 DeliveryState SharePartition::GiveUp(RecordRun& run, Cause cause) const {
@@ -295,7 +295,7 @@ void SharePartition::ApplyAcknowledgement(RecordRun& run, AcknowledgeType type, 
   if (type == AcknowledgeType::kReject) run.acknowledged_state = GiveUp(run, Cause::kRejected);
   run.write = Write::kQueued;
   run.may_undo = false;
-  if (!rules_.store_before_confirming) ConfirmAcknowledgement(run);
+  if (!DOHLE_RULE(store_before_confirming)) ConfirmAcknowledgement(run);
 }
 
 void SharePartition::ConfirmAcknowledgement(RecordRun& run) {

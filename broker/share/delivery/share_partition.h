@@ -24,7 +24,6 @@
 
 #include "broker/share/delivery/in_flight_records.h"
 #include "broker/share/delivery/record_selection.h"
-#include "broker/share/delivery/rules.h"
 
 namespace dohle::share {
 
@@ -95,7 +94,7 @@ class SharePartition {
 
   // `stored` is the result of SharePersister::Read(), with the epoch of this leader. If it has no start offset,
   // `reset_offset` is used, and nothing is delivered until that offset is stored.
-  SharePartition(const ShareState& stored, Offset reset_offset, DeliveryRules rules = {});
+  SharePartition(const ShareState& stored, Offset reset_offset);
 
   void set_settings(const DeliverySettings& settings) { settings_ = settings; }
   // Decides whether the records that are given up from now on need dead letters.
@@ -176,7 +175,6 @@ class SharePartition {
   DeliveryState GiveUp(RecordRun& run, RecordRun::Cause cause) const;
   void StartLock(RecordRun& run, int64_t now_ms);
 
-  const DeliveryRules rules_;
   const int32_t state_epoch_;
   const LeaderEpoch leader_epoch_;
   DeliverySettings settings_;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "lib/env/executor.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/with_timeout.h"
@@ -424,7 +425,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     observation->topology.has_losses = std::nullopt;
     if (losses.ok())
       observation->topology.has_losses = !std::ranges::all_of(*losses, &kafka::Loss::acknowledged);
-    if (losses.ok() && !dependencies_.options.rules.show_losses) losses->clear();
+    if (losses.ok() && !DOHLE_RULE(show_losses)) losses->clear();
     observation->losses = losses.ok() ? std::optional(*std::move(losses)) : std::nullopt;
     break;
   }

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "operator/reconcile/adoption/volume_identity.h"
 #include "operator/reconcile/backup/restore_driver.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
@@ -48,8 +49,8 @@ struct DesiredState {
 };
 
 // Plans for deleted claims, unbound claims, trial claims and object storage, and adjusts `desired` to them.
-PlannedSteps PlanStorage(const ClusterSnapshot& observed, const resources::OperatorRules& rules,
-                         int64_t now_ms, std::vector<DesiredObject>* desired) {
+PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
+                         std::vector<DesiredObject>* desired) {
   const ClusterObservation& observation = observed.observation;
   const StorageInput input{
       *observation.cluster, observation.membership.members,  observation.membership.nodes,
@@ -59,7 +60,7 @@ PlannedSteps PlanStorage(const ClusterSnapshot& observed, const resources::Opera
     if (const auto node = observed.observation.membership.replacement(role).checking)
       checking.push_back(*node);
   }
-  if (rules.claim_finalizers) AddClaimFinalizers(input.nodes, desired);
+  if (DOHLE_RULE(claim_finalizers)) AddClaimFinalizers(input.nodes, desired);
   RecordHosts(input.nodes, desired);
   PlannedSteps steps = PlanDeletedClaims(input, desired);
   steps = Concatenate(std::move(steps), PlanUnboundClaims(input, desired));
@@ -113,7 +114,7 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
                 clients_reconnect);
   desired.settings = ApplyLiveConfig(cluster, observed.live, observation.topology.broker_defaults,
                                      ThrottleConfigs(throttle), &desired.objects);
-  desired.storage = PlanStorage(observed, options.rules, now_ms, &desired.objects);
+  desired.storage = PlanStorage(observed, now_ms, &desired.objects);
   revision->RestorePods(&desired.objects);
   return desired;
 }
@@ -281,7 +282,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   const int64_t foreign_rate = moves.foreign_throttles.lowest_rate;
   const bool slowed = foreign_rate > 0 && (moves.throttle == 0 || foreign_rate < moves.throttle);
   plan.throttle_bytes_per_second = slowed ? foreign_rate : moves.throttle;
-  if (options.rules.name_foreign_throttles) plan.throttle_warning = moves.foreign_throttles.warning;
+  if (DOHLE_RULE(name_foreign_throttles)) plan.throttle_warning = moves.foreign_throttles.warning;
   plan.deferred.rebalancing = moves.waits_for_window;
   plan.deferred.restarts = std::ssize(needed.deferred);
   plan.roll_halted = roll.halted;

@@ -247,7 +247,6 @@ TopicInputs TopicController::InputsOf(const std::string& key, ClusterWorker& wor
   inputs.shares = context_.shares;
   inputs.owner = key;
   inputs.lookups = dependencies_.lookups;
-  inputs.review_growth = dependencies_.review_growth;
   if (const auto pending = pending_.find(key); pending != pending_.end()) inputs.pending = pending->second;
   inputs.deletion_waiting = [this, key] {
     return std::ranges::any_of(topics_.Under(key), [](const auto& entry) {

@@ -45,7 +45,6 @@ class TopicController : public ResourceController {
     std::string own_ns = "dohle-system";
     // Is called when the pending deletions may have changed. This callback is optional.
     std::function<void()> on_deletions_changed = nullptr;
-    bool review_growth = true;       // See OperatorRules::review_growth.
     LookupTurns* lookups = nullptr;  // If it is null, the lookups of names are not limited.
   };
   // The objects that `dependencies` refers to must outlive the controller.

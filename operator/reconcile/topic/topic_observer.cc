@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "lib/base/rule.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/reconcile/topic/growth_review.h"
 #include "operator/reconcile/topic/topic_plan.h"
@@ -184,7 +185,7 @@ std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const To
       NeedsConfigs(resource, *input.status, input.topic))
     return std::nullopt;
   input.scaling = ScalingOf(resource, inputs);
-  if (input.topic != nullptr && candidate.owns_topic() && inputs.review_growth &&
+  if (input.topic != nullptr && candidate.owns_topic() && DOHLE_RULE(review_growth) &&
       NeedsReaders(resource, *input.topic, input.scaling)) {
     // The autoscaler may have made its request after the observation.
     const auto* of_producers = FindByTopic(snapshot.producer_obstacles, resource);

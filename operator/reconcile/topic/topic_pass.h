@@ -61,7 +61,6 @@ struct TopicInputs {
   std::set<std::string, std::less<>> reaching;
   // Returns a namespace that `rivals` excludes if one of its Topics may refer to the topic, and otherwise "".
   std::function<std::string(const std::string& topic)> ignored_rival;
-  bool review_growth = true;  // See OperatorRules::review_growth.
 };
 
 // A Topic that this pass examines.

@@ -7,7 +7,7 @@
 //  - DOHLE_SIM_JOBS=n runs n seeds at a time.
 //  - DOHLE_SIM_OUTPUT=directory receives each failure at once as the scenario SEED.txt, and the current `report`.
 //  - DOHLE_SIM_PAIRS=1 adds every pair of features and faults to the report.
-//  - DOHLE_SIM_WITHOUT=rule disables a safety rule of rule_switches.cc, so that seeds must fail.
+//  - DOHLE_SIM_WITHOUT=rule disables a safety rule of lib/base/rules.inc, so that seeds must fail.
 //
 // After SIGINT, the running seeds finish, and the report covers them too.
 
@@ -21,17 +21,18 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <optional>
 #include <set>
 #include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "lib/base/testing/without_rule.h"
 #include "lib/base/text_list.h"
 #include "tests/product/promises/checker.h"
 #include "tests/product/promises/commands.h"
 #include "tests/product/promises/generator.h"
-#include "tests/product/promises/rule_switches.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::product::promises {
@@ -148,8 +149,13 @@ TEST(RandomScenarioTest, PromisesHold) {
   auto seconds = only ? std::nullopt : NumberFromEnvironment("DOHLE_SIM_SECONDS");
   const uint64_t jobs = std::max<uint64_t>(NumberFromEnvironment("DOHLE_SIM_JOBS").value_or(1), 1);
   const std::vector<uint64_t> seeds = SimulationSeeds(1, 40);
-  std::vector<Extension> extensions = AllExtensions();
-  extensions.push_back(&DisableRule);
+  const std::vector<Extension> extensions = AllExtensions();
+  std::optional<WithoutRule> without;
+  if (const char* name = std::getenv("DOHLE_SIM_WITHOUT")) {
+    const StatusOr<RuleId> rule = RuleNamed(name);
+    ASSERT_TRUE(rule.ok()) << "DOHLE_SIM_WITHOUT is invalid. " << Message(rule.status());
+    without.emplace(*rule);
+  }
   Coverage coverage;
   coverage.first_seed = seeds.at(0);
   ScenarioPool pool;

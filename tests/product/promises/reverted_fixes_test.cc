@@ -14,9 +14,10 @@
 #include <string>
 
 #include "lib/base/parse_number.h"
+#include "lib/base/testing/without_rule.h"
 #include "lib/base/text_list.h"
 #include "tests/product/promises/generator.h"
-#include "tests/product/promises/rule_switches.h"
+#include "tests/product/script.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::product::promises {
@@ -47,14 +48,18 @@ std::string TextOf(const std::string& path) {
   return text.str();
 }
 
+Outcome RunWithout(RuleId rule, std::string_view text, uint64_t seed) {
+  const WithoutRule without(rule);
+  return RunScenario(text, seed, AllExtensions());
+}
+
 void SearchRevertedFault(const Step& fix) {
+  const StatusOr<RuleId> rule = RuleNamed(fix.name);
+  ASSERT_TRUE(rule.ok()) << "A line of reverted_fixes.txt is invalid. " << Message(rule.status());
   ASSERT_GE(fix.words.size(), 2u) << fix.name;
   const uint64_t first =
       NumberFromEnvironment("DOHLE_SIM_FIRST").value_or(ParseNumber<uint64_t>(fix.words[0]).value_or(1));
   const uint64_t max_runs = NumberFromEnvironment("DOHLE_SIM_SEEDS").value_or(100);
-  std::vector<Extension> without_rule = AllExtensions();
-  without_rule.push_back(&DisableRule);
-  setenv(kWithoutRuleVariable, fix.name.c_str(), /*overwrite=*/1);
   // A row keeps its seed when the generator gains a feature that the row does not list.
   const auto lists = [&](const char* feature) { return std::ranges::count(fix.words, feature) > 0; };
   const Extras extras{.key_order = lists("key-order"),
@@ -72,7 +77,7 @@ void SearchRevertedFault(const Step& fix) {
     const DrawnScenario drawn = written.empty() ? DrawScenario(seed, extras) : DrawnScenario{written};
     if (written.empty() && !HasIngredients(drawn, std::span(fix.words).subspan(2))) continue;
     ++runs;
-    const Outcome reverted = RunScenario(drawn.text, seed, without_rule);
+    const Outcome reverted = RunWithout(*rule, drawn.text, seed);
     if (reverted.passed) continue;
     const std::string_view symptom = FindAlternative(reverted.report, fix.words[1]);
     if (const Outcome intact = RunScenario(drawn.text, seed, AllExtensions()); !intact.passed) {
@@ -95,14 +100,14 @@ void SearchRevertedFault(const Step& fix) {
 }
 
 TEST(RevertedFixTest, ASeedFindsEachFault) {
-  const char* variable = std::getenv(kWithoutRuleVariable);
+  const char* variable = std::getenv("DOHLE_SIM_WITHOUT");
   const std::string chosen = variable == nullptr ? "" : variable;
   if (chosen.empty() && !FullScale()) GTEST_SKIP() << "The test runs only with DOHLE_TEST_SCALE=full.";
   std::vector<Step> fixes = ParseScript(TextOf("promises/reverted_fixes.txt")).value();
   std::erase_if(fixes, [&](const Step& fix) { return !chosen.empty() && fix.name != chosen; });
-  ASSERT_FALSE(fixes.empty()) << "reverted_fixes.txt lacks the rule " << chosen;
+  ASSERT_FALSE(fixes.empty()) << "DOHLE_SIM_WITHOUT names the rule \"" << chosen
+                              << "\", which reverted_fixes.txt does not list.";
   for (const Step& fix : fixes) SearchRevertedFault(fix);
-  if (chosen.empty()) unsetenv(kWithoutRuleVariable);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/archive/history/history.h"
+#include "lib/base/testing/without_rule.h"
 #include "lib/env/sim/run_in_world.h"
 #include "tests/sim/admin.h"
 #include "tests/sim/backup/checker.h"
@@ -25,13 +26,14 @@ constexpr size_t kOwners = 3;
 constexpr int kTopicRestoresAtOnce = 4;
 constexpr int kClonesOfEachCopy = 2;
 
-ClusterOptions WithBackup(ClusterOptions options, env::SimWorld& world) {
+// For half of the seeds, `without` disables a rule that no restore may depend on. It must outlive the clusters.
+ClusterOptions WithBackup(ClusterOptions options, env::SimWorld& world, std::optional<WithoutRule>& without) {
   Xoshiro& random = world.random();
   options.bucket = std::make_shared<object_store::SimBucket>(world);
   options.long_idle_intervals = true;
   options.roll_ms = 15'000;
   options.snapshot_bytes = 50'000;
-  options.rules.archive.cleaner_waits_for_backup &= random.Chance(0.5);
+  if (!random.Chance(0.5)) without.emplace(RuleId::cleaner_waits_for_backup);
   options.properties.insert({{"dohle.backup.enable", "true"},
                              {"dohle.backup.interval.ms", random.Chance(0.5) ? "500" : "1000"},
                              {"dohle.backup.retention.ms", random.Chance(0.5) ? "10000" : "30000"},
@@ -458,12 +460,13 @@ Status RunOwners(std::deque<Owner>& owners, Audit& audit, bool find_leaks) {
 }  // namespace backups
 
 RunResult RunBackupSeed(uint64_t seed, ClusterOptions options, QuietPeriods) {
+  std::optional<WithoutRule> without;
   env::SimWorld world(seed);
   backups::Audit audit;
   audit.timelines.try_emplace(0);
   std::deque<backups::Owner> owners;
   options = WithPingsForMostSeeds(std::move(options), seed);
-  owners.emplace_back(world, backups::WithBackup(std::move(options), world), audit);
+  owners.emplace_back(world, backups::WithBackup(std::move(options), world, without), audit);
   const Status status = backups::RunOwners(owners, audit, seed % kLeakSeedCycle == 1);
   RunResult result{.violations = audit.violations,
                    .trace = world.trace(),

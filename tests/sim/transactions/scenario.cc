@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "lib/base/testing/without_rule.h"
 #include "tests/sim/admin.h"
 #include "tests/sim/archive.h"
 #include "tests/sim/faults.h"
@@ -290,7 +291,7 @@ RunResult TransactionRun::Execute() {
 
 RunResult RunTransactionSeed(uint64_t seed, ClusterOptions options, QuietPeriods quiet) {
   // No fault of this workload destroys a marker, so that abort could only hide a hanging transaction from the checkers.
-  options.rules.replication.abort_unmarked_transactions = false;
+  const WithoutRule without(RuleId::abort_unmarked_transactions);
   return TransactionRun(seed, WithPingsForMostSeeds(std::move(options), seed), quiet).Execute();
 }
 
