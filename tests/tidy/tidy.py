@@ -505,6 +505,55 @@ def check_assertions(texts, lines=None):
     return findings
 
 
+# --- Safety rules
+# -----------------------------------------------------------------------------------------------------
+
+SAFETY_RULES = "lib/base/rules.inc"
+REVERTED_FIXES = "tests/product/promises/reverted_fixes.txt"
+
+
+def check_safety_rules(texts):
+    """Reports the rules of rules.inc that production code does not use or that no test disables.
+
+    Also reports unknown names in reverted_fixes.txt, and uses whose name would reach the released programs.
+    """
+
+    def find(pattern, text):
+        return [(m[1], text.count("\n", 0, m.start()) + 1) for m in re.finditer(pattern, text, re.M)]
+
+    defined = dict(find(r"^DOHLE_DEFINE_RULE\((\w+)\)", texts[SAFETY_RULES]))
+    used, disabled = set(), set()
+    for name, line in find(r"^(\w+) ", texts[REVERTED_FIXES]):
+        disabled.add(name)
+        if name not in defined:
+            yield Finding("safety rules", REVERTED_FIXES, line, f"{SAFETY_RULES} has no rule named {name}.")
+    for path, text in texts.items():
+        # The test of the macro itself proves nothing about the rules that it takes as examples.
+        if not path.endswith(CODE) or path == "lib/base/rule_test.cc":
+            continue
+        text = strip_cc(text)
+        if is_test(path):
+            disabled.update(re.findall(r"\bRuleId::(\w+)", text))
+            continue
+        used.update(re.findall(r"\bDOHLE_RULE\((\w+)\)", text))
+        for name, line in find(r"\bDOHLE_CHECK\([^;]*\bDOHLE_RULE\((\w+)\)", text):
+            message = (
+                "The text of this assertion would put the rule's name into the released programs. "
+                f"Write `if (DOHLE_RULE({name})) DOHLE_CHECK(...)` instead."
+            )
+            yield Finding("safety rules", path, line, message)
+    for name, line in defined.items():
+        if name not in used:
+            message = f"No production code uses DOHLE_RULE({name}). Remove the rule from this list."
+            yield Finding("safety rules", SAFETY_RULES, line, message)
+        if name not in disabled:
+            message = (
+                f"No test disables the rule {name}. Add a test with RuleId::{name} or a seed in "
+                f"{REVERTED_FIXES}, or apply the rule unconditionally and remove it from this list."
+            )
+            yield Finding("safety rules", SAFETY_RULES, line, message)
+
+
 def check_all(texts):
     """Applies all rules and returns (findings, remarks)."""
     findings = []
@@ -519,6 +568,7 @@ def check_all(texts):
         check_patterns,
         check_headers,
         check_assertions,
+        check_safety_rules,
     ):
         findings += check(texts)
     too_long, remarks = check_sizes(texts)

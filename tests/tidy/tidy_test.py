@@ -202,6 +202,37 @@ class Assertions(unittest.TestCase):
         self.assertEqual(self.check({}), ["assertions"])
 
 
+class SafetyRules(unittest.TestCase):
+    USE = "if (DOHLE_RULE(sync)) DOHLE_CHECK(synced);"
+    TEST = "const WithoutRule without(RuleId::sync);"
+
+    def check(self, production=USE, test=TEST, seeds="", test_path="a/b_test.cc"):
+        texts = {
+            tidy.SAFETY_RULES: "// A follower syncs.\nDOHLE_DEFINE_RULE(sync)\n",
+            tidy.REVERTED_FIXES: "# The seeds.\n" + seeds,
+            "a/b.cc": production,
+            test_path: test,
+        }
+        return [finding.path for finding in tidy.check_safety_rules(texts)]
+
+    def test_rule_with_a_test_or_a_seed_is_fine(self):
+        self.assertEqual(self.check(), [])
+        self.assertEqual(self.check(test="", seeds="sync 1 lost\n"), [])
+
+    def test_rule_that_only_comments_and_tests_use_is_found(self):
+        self.assertEqual(self.check("// " + self.USE, self.TEST + self.USE), [tidy.SAFETY_RULES])
+
+    def test_rule_that_no_test_disables_is_found(self):
+        self.assertEqual(self.check(test="// " + self.TEST), [tidy.SAFETY_RULES])
+        self.assertEqual(self.check(test_path="lib/base/rule_test.cc"), [tidy.SAFETY_RULES])
+
+    def test_seed_of_an_unknown_rule_is_found(self):
+        self.assertEqual(self.check(seeds="snyc 1 lost\n"), [tidy.REVERTED_FIXES])
+
+    def test_rule_inside_an_assertion_is_found(self):
+        self.assertEqual(self.check("DOHLE_CHECK(synced() ||\n !DOHLE_RULE(sync));"), ["a/b.cc"])
+
+
 class Globals(unittest.TestCase):
     def check(self, path, text="std::atomic<int> g_count{0};"):
         return rules_of(tidy.check_patterns({path: text}))
