@@ -40,7 +40,7 @@ bool IsFromNode(const RequestContext& context) {
 
 // Returns the time for which the request has been served, without its waits for records, replicas, group
 // members or the controller. Those waits begin when the handler has both allowed the next request and suspended.
-absl::Duration BusyTime(const RequestContext& context) {
+absl::Duration ServiceTime(const RequestContext& context) {
   const env::MonotonicTime waiting_since = std::max(context.next_allowed_at, context.suspended_at);
   if (waiting_since != env::MonotonicTime::Max()) return waiting_since - context.received_at;
   return context.quota->clock().Now() - context.received_at - absl::Microseconds(context.remote_us);
@@ -75,7 +75,7 @@ void BeginThrottling(ClientQuotas& quotas, RequestContext& context) {
 }
 
 int32_t EndThrottling(RequestContext& context) {
-  context.quota->ChargeRequestTime(BusyTime(context));
+  context.quota->ChargeRequestTime(ServiceTime(context));
   Mute(context, context.quota->throttle_time());
   return static_cast<int32_t>(context.throttle_us / 1000);
 }
@@ -101,7 +101,7 @@ void ThrottleProduce(RequestContext& context, bool has_response) {
 }
 
 bool ThrottleFetch(RequestContext& context, size_t bytes) {
-  context.quota->ChargeRequestTime(BusyTime(context));
+  context.quota->ChargeRequestTime(ServiceTime(context));
   return !context.quota->ChargeFetch(bytes);
 }
 
