@@ -24,6 +24,8 @@ constexpr int64_t kScaleInDelayMs = 300'000;
 // A bottleneck downstream may be repaired, which shows only if more consumers are tried again.
 constexpr int64_t kCeilingLifetimeMs = 3'600'000;
 constexpr double kMaxConsumers = 1e6;
+// The defaults of max.poll.records and max.poll.interval.ms in the Java consumer.
+constexpr double kMaxPollRecords = 500, kMaxPollSeconds = 300;
 
 int32_t CeilDiv(int32_t a, int32_t b) { return (a + b - 1) / b; }
 int32_t Consumers(double count) {
@@ -97,6 +99,27 @@ std::optional<Verdict> GroupJudge::ClassifyWithoutMembers(const GroupProgress& p
   return had_members_ || progress.commits == 0 ? std::nullopt : std::optional(Verdict::kUnknown);
 }
 
+bool GroupJudge::MayBeProcessingOnePoll(const GroupProgress& progress) const {
+  // A consumer may need half as long again as it has so far. If its speed is unknown, it is the slowest one possible.
+  const double known_speed = verdict_.consumer_records_per_second.value_or(proven_speed_) / 1.5;
+  const double speed = std::max(known_speed, kMaxPollRecords / kMaxPollSeconds);
+  return progress.longest_late_seconds * speed <
+         std::min(static_cast<double>(progress.polled_records), kMaxPollRecords);
+}
+
+bool GroupJudge::IsRefuted(const GroupProgress& progress) const {
+  switch (verdict_.verdict) {
+    case Verdict::kKeepsUp:
+      return progress.stalled > 0 || progress.oldest_seconds > 2 * progress.patience_seconds + 60;
+    case Verdict::kStuck:
+      return progress.stalled == 0;
+    case Verdict::kStopped:
+      return progress.commits > 0;
+    default:
+      return false;
+  }
+}
+
 std::optional<Verdict> GroupJudge::Classify(const GroupSize& group, const GroupProgress& progress) const {
   if (progress.period_seconds < kMinPeriodSeconds) return std::nullopt;
   if (group.members == 0) {
@@ -104,10 +127,14 @@ std::optional<Verdict> GroupJudge::Classify(const GroupSize& group, const GroupP
     if (verdict != Verdict::kUnknown) return verdict;
   }
   const int64_t waiting = PartitionsAwaitingTheirTurn(group, progress);
-  if (progress.stalled > waiting) return Verdict::kStuck;
+  if (progress.stalled > waiting && !MayBeProcessingOnePoll(progress)) return Verdict::kStuck;
   if (progress.overdue > waiting) return std::nullopt;
   const GroupProgress::Sum& behind = progress.behind;
   if (behind.partitions == 0) {
+    // Until the interval between its commits is known, the backlog of a new group is mistaken for that interval.
+    if (verdict_.verdict == Verdict::kUnknown && progress.commits > 1 && progress.oldest_seconds > 0 &&
+        progress.all.read < 0.8 * progress.all.written)
+      return std::nullopt;
     return progress.commits > 0 || progress.oldest_seconds == 0 ? std::optional(Verdict::kKeepsUp)
                                                                 : std::nullopt;
   }
@@ -227,6 +254,8 @@ void GroupJudge::UpdateConsumersNeeded(const GroupSize& group, const GroupProgre
     least = std::min(least, active);
   }
   if (verdict_.bottleneck == Bottleneck::kConsumers) least = wanted = std::max(wanted, active + 1);
+  // With fewer consumers, healthy partitions would share the overloaded consumer of a hot partition.
+  if (verdict_.bottleneck == Bottleneck::kHotPartition) least = wanted = std::max(wanted, active);
   // The number rises only when the headroom is used up, so that a load near a threshold changes nothing.
   if (!needed || least > *needed) needed = wanted;
   if (wanted >= *needed) {
@@ -276,12 +305,8 @@ const GroupVerdict& GroupJudge::Judge(const LagSnapshot& snapshot, const GroupSi
     LearnSpeed(*verdict, group, *progress);
     Publish(*verdict, group, *progress);
     UpdateConsumersNeeded(group, *progress);
-  } else if (verdict_.verdict == Verdict::kKeepsUp
-                 ? progress->oldest_seconds > 2 * progress->patience_seconds + 60
-             : verdict_.verdict == Verdict::kStuck
-                 ? progress->stalled == 0
-                 : verdict_.verdict == Verdict::kStopped && progress->commits > 0) {
-    ForgetVerdict();  // The old verdict is refuted, although there is no new one yet.
+  } else if (IsRefuted(*progress)) {
+    ForgetVerdict();
   }
   verdict_.has_backlog = progress->behind.partitions > 0;
   if (verdict_.verdict != Verdict::kUnknown && progress->period_seconds >= kMinPeriodSeconds) {

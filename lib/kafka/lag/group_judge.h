@@ -45,6 +45,10 @@ class GroupJudge {
   // Returns nothing if the evidence is not sufficient yet.
   std::optional<Verdict> Classify(const GroupSize& group, const GroupProgress& progress) const;
   std::optional<Verdict> ClassifyWithoutMembers(const GroupProgress& progress) const;
+  // Returns true if the consumers may be late only because they process the records of one poll before they commit.
+  bool MayBeProcessingOnePoll(const GroupProgress& progress) const;
+  // Returns true if the present verdict no longer holds, although there is no new one yet.
+  bool IsRefuted(const GroupProgress& progress) const;
   void LearnSpeed(Verdict verdict, const GroupSize& group, const GroupProgress& progress);
   Bottleneck FindBottleneck(const GroupSize& group, const GroupProgress& progress) const;
   void Publish(Verdict verdict, const GroupSize& group, const GroupProgress& progress);

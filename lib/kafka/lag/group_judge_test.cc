@@ -118,6 +118,59 @@ TEST(GroupJudgeTest, APartitionThatAwaitsItsTurnIsNotStuck) {
   EXPECT_EQ(group.last.verdict, kKeepsUp);
 }
 
+TEST(GroupJudgeTest, AConsumerThatProcessesALongPollIsNotStuck) {
+  for (const double speed : {2.5, 5.0, 10.0}) {
+    Observer group(4, 1);
+    group.model.behaviour.speed = speed;
+    group.model.behaviour.poll_records = 500;
+    group.Run(60, 2);
+    group.Run(0.05, 10'000);
+    group.Run(2500, 2);
+    EXPECT_THAT(group.verdicts, testing::Not(testing::Contains(kStuck))) << speed;
+    EXPECT_EQ(group.last.verdict, kKeepsUp) << speed;
+  }
+}
+
+TEST(GroupJudgeTest, ASlowConsumerWithABacklogIsStuckOnceNoPollCanLastSoLong) {
+  Observer group(1, 1);
+  group.Run(60, 1);
+  group.model.behaviour.blocked = {0};
+  group.Run(0.05, 10'000);
+  group.Run(280, 1);
+  EXPECT_EQ(group.last.verdict, kUnknown);
+  group.Run(50, 1);
+  EXPECT_EQ(group.last.verdict, kStuck);
+}
+
+TEST(GroupJudgeTest, TheRecordsOfALongTransactionAreNewWhenItCommits) {
+  Observer group(1, 1);
+  group.Run(60, 5);
+  group.model.behaviour.blocked = {0};
+  group.edit = [](LagSnapshot& snapshot) {
+    snapshot.lags[0].partitions[0].records = 0;
+    snapshot.lags[0].partitions[0].seconds = 0;
+  };
+  group.Run(50, 0.5);
+  group.edit = nullptr;
+  group.Run(5.1, 0.5);
+  group.model.behaviour.blocked = {};
+  group.Run(60, 5);
+  EXPECT_THAT(group.verdicts, ElementsAre(kKeepsUp));
+}
+
+TEST(GroupJudgeTest, AGroupThatIsTooSlowFromTheStartNeverKeepsUp) {
+  Observer group(4, 1);
+  group.Run(120, 250);
+  EXPECT_THAT(group.verdicts, ElementsAre(kFallsBehind));
+}
+
+TEST(GroupJudgeTest, AGroupWithAHotPartitionKeepsItsConsumers) {
+  Observer group(4, 4);
+  group.Run(900, 160, 0.9);
+  EXPECT_EQ(group.last.bottleneck, Bottleneck::kHotPartition);
+  EXPECT_THAT(group.needs, ElementsAre(4));
+}
+
 TEST(GroupJudgeTest, AWithheldPartitionIsNotStuck) {
   Observer group(2, 2);
   group.model.behaviour.blocked = {1};

@@ -33,12 +33,13 @@ std::string AdviceText(const GroupVerdict& verdict) {
       return fmt::format(
           " Partition {}-{} gets more than one consumer can read, so more consumers would not help. Spread "
           "its "
-          "keys, or make the consumer faster.",
+          "keys, or make the consumer faster. If the topic has just grown, the producers may not have found "
+          "the "
+          "new partitions yet.",
           verdict.topic, verdict.partition);
     case Bottleneck::kDownstream:
       return " More consumers have not raised its rate, so further ones would not help. Check what they "
-             "share, "
-             "such as a database.";
+             "share, such as a database.";
   }
   return "";
 }
@@ -98,6 +99,9 @@ std::string VerdictText(std::string_view group, const GroupVerdict& verdict) {
     case Verdict::kUnknown:
       break;
     case Verdict::kKeepsUp:
+      // The read rate of a group that rarely commits would seem to contradict the verdict.
+      return fmt::format("Group {} keeps up. Producers write {}.", group,
+                         RecordRateText(verdict.written_per_second));
     case Verdict::kCatchesUp:
       return fmt::format("Group {} {}. {}", group, VerdictSummary(verdict), rates);
     case Verdict::kFallsBehind:
@@ -105,8 +109,7 @@ std::string VerdictText(std::string_view group, const GroupVerdict& verdict) {
     case Verdict::kStuck:
       return fmt::format(
           "Group {} is {}. That partition has unread records, but the group commits no progress in it, so "
-          "more "
-          "consumers would not help. Check the log of the member that has the partition.",
+          "more consumers would not help. Check the log of the member that has the partition.",
           group, VerdictSummary(verdict));
     case Verdict::kStopped:
       return fmt::format(

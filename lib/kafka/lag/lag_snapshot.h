@@ -135,6 +135,17 @@ struct LagSnapshot {
     const auto found = std::ranges::lower_bound(groups, id, {}, &GroupSize::group);
     return found != groups.end() && found->group == id ? &*found : nullptr;
   }
+
+  // Returns the number of partitions of `topic` without the last ones, if those are known to have never had a record.
+  // After a growth, it keeps its value until the producers have found the new partitions. It is INT32_MAX if the
+  // snapshot lacks the topic.
+  int32_t CountWrittenPartitions(std::string_view topic) const {
+    const auto found = std::ranges::lower_bound(topics, topic, {}, &TopicBounds::topic);
+    if (found == topics.end() || found->topic != topic) return INT32_MAX;
+    size_t count = found->partitions.size();
+    while (count > 0 && found->partitions[count - 1] && found->partitions[count - 1]->end == 0) --count;
+    return static_cast<int32_t>(count);
+  }
 };
 
 }  // namespace dohle::kafka::lag

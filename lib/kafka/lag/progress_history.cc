@@ -88,6 +88,7 @@ bool ProgressHistory::StartPeriodIfChanged(const LagSnapshot& snapshot, const Gr
   for (const TopicLag& topic : lags) {
     if (topic.unassigned) continue;
     layout_hash = (layout_hash * 31 + std::hash<std::string>()(topic.topic)) * 31 + topic.partitions.size();
+    layout_hash = layout_hash * 31 + static_cast<size_t>(snapshot.CountWrittenPartitions(topic.topic));
     count += topic.partitions.size();
   }
   size_t next = 0;
@@ -112,7 +113,8 @@ bool ProgressHistory::StartPeriodIfChanged(const LagSnapshot& snapshot, const Gr
     // The producers are not affected by a rebalance, so their rate remains valid.
     if (continues)
       known.written.Add(end - known.end, static_cast<double>(snapshot.time_ms - last_ms_) / 1000);
-    known = {position, end, known.written, {known.read.per_second, 0}, 0, -1, 0, false, known.behind};
+    known = {position,           end,   known.written, {known.read.per_second, 0}, 0, -1, 0, 0,
+             known.readable_for, false, known.behind};
     return true;
   });
   return true;
@@ -150,8 +152,12 @@ void ProgressHistory::Advance(const PartitionLag& lag, int64_t position, int64_t
 void ProgressHistory::Summarize(std::string_view topic, const PartitionLag& lag, Round& round,
                                 Partition& partition) const {
   GroupProgress& progress = round.progress;
-  // The group is not allowed to read a withheld partition.
-  const double age_seconds = lag.waits_for ? 0 : lag.seconds.value_or(0);
+  const double readable_for = *lag.records == 0 ? 0 : partition.readable_for + 10 * round.elapsed_seconds;
+  partition.readable_for = static_cast<int16_t>(std::min<double>(std::ceil(readable_for), INT16_MAX));
+  // The group is not allowed to read a withheld partition, and it cannot read the records of an open transaction.
+  double age_seconds = lag.waits_for ? 0 : lag.seconds.value_or(0);
+  if (partition.readable_for < INT16_MAX)
+    age_seconds = std::min(age_seconds, SecondsOf(partition.readable_for));
   const double unmoved_seconds = SecondsOf(round.now - partition.moved_at);
   const double gap_seconds = round.commit_gap_seconds;
   const double delay_seconds = age_seconds - std::min<double>(interval_seconds_, gap_seconds) -
@@ -179,7 +185,13 @@ void ProgressHistory::Summarize(std::string_view topic, const PartitionLag& lag,
 
   const double late_seconds =
       std::min(unmoved_seconds, age_seconds) - std::max<double>(gap_seconds, partition.backlog_gap_seconds);
-  progress.overdue += late_seconds > kOverdueSeconds;
+  if (late_seconds <= interval_seconds_)
+    partition.polled_records = static_cast<int16_t>(std::min<int64_t>(*lag.records, INT16_MAX));
+  if (late_seconds > kOverdueSeconds) {
+    ++progress.overdue;
+    progress.polled_records += partition.polled_records;
+  }
+  progress.longest_late_seconds = std::max(progress.longest_late_seconds, late_seconds);
   progress.stalled += late_seconds > kStalledSeconds;
   if (late_seconds > kStalledSeconds && age_seconds > round.longest_stall_seconds) {
     round.longest_stall_seconds = age_seconds;

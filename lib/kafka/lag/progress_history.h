@@ -54,6 +54,9 @@ struct GroupProgress {
   int32_t overdue = 0;          // The number of partitions in which a commit is late.
   int32_t stalled = 0;          // The number of those in which it is later than `patience_seconds`.
   Partition longest_stalled;
+  double longest_late_seconds = 0;  // The longest time by which a commit is late.
+  // The records that the overdue partitions had when a commit was last due. A consumer may still be processing them.
+  int64_t polled_records = 0;
 };
 
 class ProgressHistory {
@@ -79,13 +82,17 @@ class ProgressHistory {
     int32_t moved_at = 0;     // The time of the last commit, or the start of the period.
     int32_t counted_at = -1;  // `read` covers the time up to here. It is -1 until its measurement begins.
     int16_t backlog_gap_seconds = 0;  // The time between the last two commits, if there was a backlog.
-    bool has_moved = false;           // True if `moved_at` is the time of a commit.
+    int16_t polled_records = 0;       // The unread records when a commit was last due.
+    int16_t readable_for =
+        INT16_MAX;           // The time since the group last had nothing to read. It stops at the maximum.
+    bool has_moved = false;  // True if `moved_at` is the time of a commit.
     bool behind = false;
   };
   static_assert(sizeof(Partition) <= kBytesPerPartition);
   struct Round;
 
-  // Starts a new period if the members or the partitions have changed, or if an offset has decreased.
+  // Starts a new period if the members or the partitions have changed, or if an offset has decreased. It also does so
+  // when the producers find new partitions, because the earlier rates of the old ones are too high from then on.
   bool StartPeriodIfChanged(const LagSnapshot& snapshot, const GroupSize& group,
                             std::span<const TopicLag> lags);
   void Advance(const PartitionLag& lag, int64_t position, int64_t end, Round& round,

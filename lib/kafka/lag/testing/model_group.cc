@@ -17,7 +17,9 @@ void ModelGroup::Resize(int32_t partitions, int32_t consumers) {
   if (partitions == this->partitions() && consumers == this->consumers()) return;
   // A consumer commits before it gives up its partitions.
   for (Partition& partition : partitions_) partition.committed = partition.read;
-  partitions_.resize(static_cast<size_t>(partitions));
+  const double discovered_seconds = partitions_.empty() ? 0 : now_seconds_ + behaviour.discovery_seconds;
+  partitions_.resize(static_cast<size_t>(partitions), {.discovered_seconds = discovered_seconds});
+  polled_.assign(static_cast<size_t>(consumers), 0);
   paused_until_seconds_ = now_seconds_ + behaviour.rebalance_seconds;
   next_commits_.assign(static_cast<size_t>(consumers), -1);
 }
@@ -53,9 +55,13 @@ void ModelGroup::Step(double seconds, double per_second, double hot_share) {
   now_seconds_ += seconds;
   const size_t consumers = next_commits_.size();
   std::vector<double> wanted(consumers);
-  for (size_t i = 0; i < partitions_.size(); ++i) {
+  const auto is_known = [&](const Partition& partition) {
+    return partition.discovered_seconds <= now_seconds_;
+  };
+  const auto known = static_cast<size_t>(std::ranges::count_if(partitions_, is_known));
+  for (size_t i = 0; i < known; ++i) {
     Partition& partition = partitions_[i];
-    const double share = (1 - hot_share) / partitions() + (i == 0 ? hot_share : 0);
+    const double share = (1 - hot_share) / static_cast<double>(known) + (i == 0 ? hot_share : 0);
     partition.end += per_second * seconds * share;
     if (per_second * share > 0) partition.arrivals.push_back({partition.end, now_seconds_});
     while (!partition.arrivals.empty() && partition.arrivals.front().end < std::floor(partition.committed))
@@ -67,13 +73,15 @@ void ModelGroup::Step(double seconds, double per_second, double hot_share) {
   for (double& records : wanted) total += records = std::min(records, behaviour.speed * seconds);
   const double granted = total > 0 ? std::min(behaviour.shared_limit * seconds / total, 1.0) : 0;
   for (size_t consumer = 0; consumer < consumers; ++consumer) {
+    if (polled_[consumer] <= 1e-9) polled_[consumer] = std::min(UnreadBy(consumer), behaviour.poll_records);
     Read(consumer, wanted[consumer] * granted);
+    polled_[consumer] -= wanted[consumer] * granted;
     double& next_commit = next_commits_[consumer];
     // The golden ratio spreads the phases.
     const double phase = std::fmod(0.618 * static_cast<double>(consumer + 1), 1);
     if (next_commit < 0) next_commit = now_seconds_ + phase * behaviour.commit_seconds;
-    if (now_seconds_ < next_commit) continue;
-    next_commit += behaviour.commit_seconds;
+    if (now_seconds_ < next_commit || polled_[consumer] > 1e-9) continue;
+    next_commit = (behaviour.poll_records > 0 ? now_seconds_ : next_commit) + behaviour.commit_seconds;
     for (size_t i = FirstPartition(consumer); i < FirstPartition(consumer + 1); ++i)
       partitions_[i].committed = partitions_[i].read;
   }

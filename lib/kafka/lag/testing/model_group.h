@@ -24,6 +24,10 @@ class ModelGroup {
     double rebalance_seconds = 3;  // All consumers pause for this long when the members or partitions change.
     // If true, a consumer finishes the backlog of one partition before it turns to the next one.
     bool reads_in_turn = false;
+    // If it is positive, a consumer takes up to this many records at a time, and commits only after it has processed
+    // them all, as the Java consumer does.
+    double poll_records = 0;
+    double discovery_seconds = 0;    // The producers write to new partitions only after this time.
     std::set<int32_t> blocked = {};  // The partitions in which the consumers make no progress.
   };
   Behaviour behaviour;
@@ -50,7 +54,8 @@ class ModelGroup {
   };
   struct Partition {
     double end = 0, read = 0, committed = 0;
-    std::deque<Arrival> arrivals;  // It covers the uncommitted records.
+    double discovered_seconds = 0;      // From this time on, the producers write to it.
+    std::deque<Arrival> arrivals = {};  // It covers the uncommitted records.
   };
   double AgeSeconds(const Partition& partition, double offset) const;
   // A consumer has the partitions from its own first one up to that of the next consumer, as with Kafka's default
@@ -63,6 +68,7 @@ class ModelGroup {
   double now_seconds_ = 0, paused_until_seconds_ = 0;
   std::vector<Partition> partitions_;
   std::vector<double> next_commits_;  // The time of each consumer's next commit.
+  std::vector<double> polled_;        // The records that each consumer has polled, but not processed.
 };
 
 }  // namespace dohle::kafka::lag
