@@ -221,6 +221,10 @@ std::string StatusText(const Json& stored, int64_t now_ms) {
   if (const std::optional<ProgressBar> bar = ProgressBarOf(cluster)) fact(bar->operation, bar->text);
   fact("Cluster id", FindString(cluster, "status.clusterId"));
   fact("Brokers", BrokerCountText(cluster));
+  if (const Json* autoscaling = Find(cluster, "status.autoscaling")) {
+    fact("Autoscaling",
+         fmt::format("({}) {}", FindString(*autoscaling, "reason"), FindString(*autoscaling, "message")));
+  }
   if (std::string fenced = FencedText(cluster); !fenced.empty()) fact("Fenced", std::move(fenced));
   fact("Partitions",
        fmt::format("{} offline, {} under-replicated", CountAt(cluster, "status.offlinePartitions"),

@@ -36,6 +36,12 @@ TEST(PluginTextTest, ObjectStorage) {
               HasSubstr("s3://acme/main, 1.5 GiB remote, Unknown waiting for upload\n"));
 }
 
+TEST(PluginTextTest, Autoscaling) {
+  Json cluster = k8s::ReadJson(kCluster);
+  cluster["status"]["autoscaling"] = {{"reason", "AtMaxBrokers"}, {"message", "Raise the limit."}};
+  EXPECT_THAT(StatusText(cluster, 0), HasSubstr("Autoscaling        (AtMaxBrokers) Raise the limit.\n"));
+}
+
 TEST(PluginTextTest, Zones) {
   Json cluster = k8s::ReadJson(kCluster);
   cluster["status"]["lastHeartbeatTime"] = "1970-01-01T00:00:01Z";
