@@ -31,9 +31,10 @@ constexpr int64_t kQuickMoveMs = 3 * kOneMinuteMs;
 constexpr int64_t kSpaceForecastMs = 10 * kOneMinuteMs;
 // A load that rises is extrapolated for this many windows. No guess raises a measured demand by more than this factor.
 constexpr double kRiseWindows = 3, kMaxRise = 1.5;
-// After a scale-out, the demand is guessed again only if that grows the cluster by this factor, and if the mean
-// saturation is still this high.
-constexpr double kMinSaturatedGrowth = 1.6, kFullySaturated = 0.98;
+// After a scale-out, the demand is guessed again only if that grows the cluster by this factor.
+constexpr double kMinSaturatedGrowth = 1.6;
+// A cluster is at its limit if its mean saturation is this high, and if it serves this share of its highest traffic.
+constexpr double kFullySaturated = 0.98, kFullTrafficShare = 0.9;
 // A scale-out has helped if it has reached this fraction of the predicted gain. Real brokers scale less than linearly.
 constexpr double kMinGainShare = 0.25;
 // The balancer needs up to a minute to notice new traffic, so no change counts as a failure before this time.
@@ -98,6 +99,15 @@ BrokerDecision Change(const Situation& s, int32_t to, std::string_view cause, co
 
 double LoadLimit(const Usage& usage) { return usage.brokers * (1 + kLoadTolerance); }
 
+// Returns false if the last scale-out has evidently ended the overload, although the brokers are still saturated. A busy
+// broker forms larger batches, so its saturation stays high over a wide range of loads.
+bool MayHideDemand(const Situation& s, const LoadHistory::Saturation& saturation) {
+  if (s.state.moving_ms <= saturation.since_ms) return true;
+  // The traffic falls when the producers have sent what they had queued.
+  return s.state.load.usage().mean >= kFullySaturated &&
+         s.Recent(s.state.load.traffic()) >= kFullTrafficShare * saturation.most_traffic;
+}
+
 std::optional<Shortage> ActivityShortage(const Situation& s) {
   const LoadHistory& load = s.state.load;
   const Usage& usage = load.usage();
@@ -119,9 +129,7 @@ std::optional<Shortage> ActivityShortage(const Situation& s) {
   // If copies take long, a wrong guess is expensive, so the saturation must first outlast a move.
   const bool may_guess =
       s.IsSettled() && (s.observed.move_ms <= kQuickMoveMs || length_ms >= s.observed.move_ms);
-  // After a scale-out, brokers that still have idle moments hide little.
-  const bool hides = s.state.moving_ms <= saturation->since_ms || usage.mean >= kFullySaturated;
-  if (may_guess && hides && twice >= kMinSaturatedGrowth * usage.brokers)
+  if (may_guess && MayHideDemand(s, *saturation) && twice >= kMinSaturatedGrowth * usage.brokers)
     return Shortage{usage, certain, twice,
                     " Saturated brokers hide the demand, so twice as much is assumed."};
   if (certain > LoadLimit(usage)) return Shortage{usage, certain, certain};
@@ -183,8 +191,7 @@ BrokerDecision UnevenLoad(const Situation& s) {
   if (!partitions.empty() && partitions.front().share * usage.demand > usage.busiest / usage.target / 2) {
     note += fmt::format(
         "More brokers would not relieve it, because partition {} has {:.0f} % of the cluster's traffic. "
-        "Spread its "
-        "records over more keys or partitions, or give the brokers more resources.",
+        "Spread its records over more keys or partitions, or give the brokers more resources.",
         partitions.front().name, 100 * partitions.front().share);
   } else if (PredictBusiest(s, usage.demand, s.brokers) > 1 + kLoadTolerance) {
     note +=
@@ -250,8 +257,8 @@ std::optional<BrokerDecision> AwaitSuccessOfLastScaleOut(const Situation& s, con
   }
   if (last->outcome != ScalingOutcome::kDidNotHelp) return std::nullopt;
   const double traffic = s.Recent(s.state.load.traffic());
-  if (!s.state.refused_traffic) s.state.refused_traffic = traffic;
-  if (traffic > kNewLoadFactor * *s.state.refused_traffic) return std::nullopt;  // This is another load.
+  if (!s.state.failed_traffic) s.state.failed_traffic = traffic;  // The operator has restarted since then.
+  if (traffic > kNewLoadFactor * *s.state.failed_traffic) return std::nullopt;  // This is another load.
   return Keep(
       s.brokers, reason::kWouldNotHelp,
       UsageText(shortage.usage) +
@@ -303,13 +310,18 @@ BrokerDecision ScaleIn(const Situation& s, const Usage& usage, double demand) {
     return Keep(needed, reason::kWithinTargets,
                 UsageText(usage) + std::string(needed < s.brokers ? why : ""));
   };
+  if (s.brokers <= shape.max_replication_factor && s.brokers > s.limits.min_brokers) {
+    return Keep(s.brokers, reason::kWithinTargets,
+                fmt::format("{} No broker is removed, because a topic has {}.", UsageText(usage),
+                            CountText(shape.max_replication_factor, "replica")));
+  }
   if (kept >= s.brokers) return keep(" No broker is removed, because a peak that needs them recurs.");
   const int32_t enough = size_since(s.scale_in_delay_ms);
   // While the need is still falling, the brokers stay, so that no replica moves twice.
   if (enough >= s.brokers || s.now_ms - s.state.steady_since_ms < s.scale_in_delay_ms ||
       size_since(s.scale_in_delay_ms * 9 / 10) < enough) {
     return keep(fmt::format(" Brokers are removed when fewer have had room to spare for {}.",
-                            Seconds(s.scale_in_delay_ms)));
+                            PeriodText(s.scale_in_delay_ms)));
   }
   if (!s.observed.scale_in_blocker.empty()) {
     return Keep(needed, reason::kBusy,
@@ -324,8 +336,8 @@ BrokerDecision ScaleIn(const Situation& s, const Usage& usage, double demand) {
   return Change(
       s, to, reason::kFewerBrokersSuffice,
       fmt::format("The load has needed at most {} for {}. With that number, the {} of the busiest one "
-                  "should be at most {}.",
-                  CountText(to, "broker"), Seconds(s.scale_in_delay_ms), usage.resource->noun,
+                  "should be at {}.",
+                  CountText(to, "broker"), PeriodText(s.scale_in_delay_ms), usage.resource->noun,
                   usage.resource->format(load * usage.target)));
 }
 
@@ -354,9 +366,10 @@ void CheckOutcome(const Situation& s, const Usage& usage) {
   if (!helped && !(pending && may_fail)) return;
   if (!pending) change->message = change->message.substr(0, change->message.rfind(kOutcomeStart));
   change->outcome = helped ? ScalingOutcome::kHelped : ScalingOutcome::kDidNotHelp;
+  if (!helped) s.state.failed_traffic = s.Recent(load.traffic());
   change->message +=
       fmt::format("{}{}, the busiest one was at {}, and the cluster served {}/s.", kOutcomeStart,
-                  Seconds(s.now_ms - s.state.changed_ms), usage.resource->format(busiest * usage.target),
+                  PeriodText(s.now_ms - s.state.changed_ms), usage.resource->format(busiest * usage.target),
                   BytesText(s.Recent(load.traffic())));
 }
 
@@ -476,7 +489,7 @@ BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation
 void RecordChange(api::ScalingChange change, int64_t time_ms, BrokerScalingState& state) {
   state.last_change = std::move(change);
   state.changed_ms = state.moving_ms = time_ms;
-  state.refused_traffic.reset();
+  state.failed_traffic.reset();
 }
 
 }  // namespace dohle::reconcile::autoscaling

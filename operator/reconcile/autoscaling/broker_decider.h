@@ -94,8 +94,8 @@ struct BrokerScalingState {
   PeakHistory peaks;
   LoadHistory load;
   RateHistory space{0, kMaxObservations};  // The demand for the disks' space.
-  // The bytes per second at which a scale-out was first refused because `last_change` had not helped.
-  std::optional<double> refused_traffic;
+  // The bytes per second that the cluster served when `last_change` turned out not to have helped.
+  std::optional<double> failed_traffic;
   std::optional<int64_t> last_ms;  // The time of the previous observation.
   int64_t complete_ms = 0;         // The last time at which every broker had a reading.
   int32_t brokers = 0;             // The desired number of brokers in the previous observation.

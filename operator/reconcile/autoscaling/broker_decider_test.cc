@@ -126,6 +126,13 @@ TEST(BrokerDecider, ScalesInWithHeadroomAfterTheDelay) {
   EXPECT_LE(cluster.changes_[0].time_ms - kHourMs, 33 * kMinuteMs);
 }
 
+TEST(BrokerDecider, NamesTheReplicasThatKeepAnIdleClusterAboveItsMinimum) {
+  ClusterRun cluster(3);
+  cluster.limits_.min_brokers = 1;
+  cluster.Run(kHourMs, Steady(0.1));
+  EXPECT_THAT(cluster.decision_.note, HasSubstr("No broker is removed, because a topic has 3 replicas."));
+}
+
 TEST(BrokerDecider, IgnoresSpikesAndALoadWithinTheTolerance) {
   for (const LoadShape& load : {Bursts(2.5, 10, kHourMs, 10 * kSecondMs), Steady(3.25)}) {
     ClusterRun cluster(3);
@@ -241,6 +248,42 @@ TEST(BrokerDecider, DoesNotRepeatAScaleOutThatDidNotHelp) {
   EXPECT_EQ(cluster.decision_.reason, broker_reason::kWouldNotHelp);
   cluster.Run(2 * kHourMs + kMinuteMs, Steady(2));
   EXPECT_EQ(cluster.changes_.size(), 2U) << "the brokers have proved their use by serving more";
+}
+
+TEST(BrokerDecider, AScaleOutThatDidNotHelpDoesNotBlockOneForALaterLoad) {
+  ClusterRun cluster(3);
+  // The balancer cannot relieve the first broker, although the sum of the loads fits.
+  cluster.alter_ = [](BrokerObservation& observed, double total) {
+    if (observed.readings.size() != 4 || total > 4) return;
+    for (BrokerReading& reading : observed.readings) reading.bytes_in_per_second = 0.6 * kBrokerTarget;
+    observed.readings[0].bytes_in_per_second = 2.2 * kBrokerTarget;
+  };
+  cluster.Run(kHourMs, Steady(4));
+  ASSERT_EQ(cluster.brokers_, 4);
+  ASSERT_EQ(cluster.state_.last_change->outcome, api::ScalingOutcome::kDidNotHelp);
+  cluster.Run(2 * kHourMs, Steady(8));
+  EXPECT_EQ(cluster.brokers_, 8);
+}
+
+// Real brokers with a CPU limit have behaved like this after a step of the load.
+TEST(BrokerDecider, GuessesTheDemandAgainOnlyWhileTheTrafficIsAtItsLimit) {
+  for (const bool traffic_falls : {true, false}) {
+    ClusterRun cluster(3);
+    cluster.limits_.max_brokers = 48;
+    ReportSaturation(cluster, &BrokerReading::processor_busy,
+                     [](double load) { return load > 1.1 ? 0.99 : 0.5; });
+    cluster.Run(kHourMs, Steady(2));
+    cluster.Run(kHourMs + kMinuteMs, Steady(4.2));
+    ASSERT_EQ(cluster.brokers_, 10);
+    cluster.serve_at_ms_ = cluster.now_ms_;
+    cluster.alter_ = [&, alter = cluster.alter_](BrokerObservation& observed, double total) {
+      alter(observed, total);
+      observed.moving = cluster.now_ms_ < kHourMs + 2 * kMinuteMs;
+    };
+    cluster.Run(kHourMs + 90 * kSecondMs, Steady(14));
+    cluster.Run(kHourMs + 10 * kMinuteMs, Steady(traffic_falls ? 12 : 14));
+    EXPECT_EQ(cluster.brokers_, traffic_falls ? 12 : 20) << cluster.decision_.note;
+  }
 }
 
 TEST(BrokerDecider, RemembersTheLimitOfADiskThatSaturatesSuddenly) {

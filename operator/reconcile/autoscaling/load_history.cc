@@ -10,6 +10,8 @@ namespace dohle::reconcile::autoscaling {
 namespace {
 
 constexpr double kSaturatedShare = 0.93;
+constexpr int64_t kCapacityWindowMs =
+    15'000;  // A shorter peak of the traffic may be an error of the measurement.
 constexpr int64_t kDiskLimitMemoryMs = 24 * 3'600'000;
 constexpr double kReplayMemoryMs = 600'000;
 // The share of the writes may fall by this factor before reads are discounted, because it always fluctuates.
@@ -64,6 +66,8 @@ void LoadHistory::Add(int64_t time_ms, const std::vector<Usage>& activity,
     disk_limit_ = {std::max(disk_limit_.value_or(DiskLimit()).bytes_per_second, per_broker), time_ms};
   if (!saturation_) saturation_ = Saturation{from_ms};
   saturation_->demand_ms += demand * static_cast<double>(passed_ms);
+  saturation_->most_traffic =
+      std::max(saturation_->most_traffic, traffic_.Mean(time_ms - kCapacityWindowMs, time_ms).value_or(0));
 }
 
 double LoadHistory::DiskDemand(double traffic) const {

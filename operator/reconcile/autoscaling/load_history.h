@@ -45,7 +45,8 @@ class LoadHistory {
   // Describes a period in which a broker has been saturated without interruption.
   struct Saturation {
     int64_t since_ms = 0;
-    double demand_ms = 0;  // The integral of the demand since then.
+    double demand_ms = 0;     // The integral of the demand since then.
+    double most_traffic = 0;  // The most bytes per second that the cluster has served for a while since then.
   };
   const std::optional<Saturation>& saturation() const { return saturation_; }
 

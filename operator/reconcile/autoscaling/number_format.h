@@ -16,8 +16,9 @@ inline int32_t RoundedUp(double count, double limit) {
   return static_cast<int32_t>(std::ceil(std::min(count, limit) - 1e-9));
 }
 
-// Returns text such as "3 s" or "2.5 s".
-inline std::string Seconds(int64_t ms) {
+// Returns text such as "2.5 s", "300 s" or "30 min".
+inline std::string PeriodText(int64_t ms) {
+  if (ms >= 600'000) return fmt::format("{} min", (ms + 30'000) / 60'000);
   return fmt::format("{:.{}f} s", static_cast<double>(ms) / 1000.0, ms % 1000 == 0 || ms >= 10'000 ? 0 : 1);
 }
 

@@ -34,6 +34,8 @@ constexpr int64_t kShortageMs = 20'000;
 constexpr int64_t kMaxPostponementMs = 900'000;
 // The measurements must agree for these times before a growth counts as a success or as a failure.
 constexpr int64_t kHelpedAfterMs = 10'000, kFailedAfterMs = 30'000;
+// By default, a producer refreshes its metadata every five minutes, and only then writes to new partitions.
+constexpr int64_t kDiscoveryMs = 360'000;
 // A partition is hot if twice the partitions would leave it with more than this share of its load.
 constexpr double kHotShareAfterDoubling = 0.8;
 constexpr int64_t kAdviceHoldMs = 30'000;
@@ -68,6 +70,17 @@ const api::ScalingChange* LastGrowthFor(std::string_view cause, std::string_view
   return applies ? &*change : nullptr;
 }
 
+// Returns true if the topic has the size of its last growth, but nothing has been written to the new partitions.
+bool AwaitsProducers(const PartitionObservation& observed, const PartitionScalingState& state) {
+  const std::optional<api::ScalingChange>& change = state.last_change;
+  if (!change || change->to != observed.partitions || change->from <= 0 ||
+      change->outcome == api::ScalingOutcome::kHelped)
+    return false;
+  if (change->reason == partition_reason::kBytes) return state.partition_bytes.AreUnusedFrom(change->from);
+  return std::ranges::any_of(GroupsOf(observed),
+                             [&](const GroupLag& group) { return group.written_partitions <= change->from; });
+}
+
 void ReviewLastGrowth(const PartitionLimits& limits, const PartitionObservation& observed,
                       PartitionScalingState& state) {
   GrowthEffect effect;
@@ -79,13 +92,17 @@ void ReviewLastGrowth(const PartitionLimits& limits, const PartitionObservation&
     const auto* change = LastGrowthFor(partition_reason::kLag, group.group, observed.partitions, state);
     if (change != nullptr && group.partitions == observed.partitions) effect = EffectOnGroup(*change, group);
   }
-  if (std::exchange(state.effect, effect.outcome) != effect.outcome) state.effect_since_ms = observed.time_ms;
+  const bool awaits_producers = AwaitsProducers(observed, state);
+  const std::pair evidence(effect.outcome, awaits_producers);
+  if (std::exchange(state.evidence, evidence) != evidence) state.evidence_since_ms = observed.time_ms;
   if (effect.outcome == api::ScalingOutcome::kPending) return;
   // A failure can still turn into a success, for example when the producers find the new partitions.
   const api::ScalingOutcome known = state.last_change->outcome;
-  const int64_t needed_ms = effect.outcome == api::ScalingOutcome::kHelped ? kHelpedAfterMs : kFailedAfterMs;
+  const int64_t needed_ms = awaits_producers                                 ? kDiscoveryMs
+                            : effect.outcome == api::ScalingOutcome::kHelped ? kHelpedAfterMs
+                                                                             : kFailedAfterMs;
   if (known != api::ScalingOutcome::kHelped && known != effect.outcome &&
-      observed.time_ms - state.effect_since_ms >= needed_ms)
+      observed.time_ms - state.evidence_since_ms >= needed_ms)
     RecordEffect(effect, *state.last_change);
 }
 
@@ -119,7 +136,7 @@ std::optional<Overload> FindWriteOverload(const PartitionLimits& limits, const P
                          spread->busiest_partition};
     std::string note = fmt::format(
         "Producers have written {}/s for {}, of which partition {} gets {}/s. The target is {}/s.",
-        BytesText(load.total), Seconds(window_ms), load.busiest_partition, BytesText(load.busiest),
+        BytesText(load.total), PeriodText(window_ms), load.busiest_partition, BytesText(load.busiest),
         BytesText(target));
     if (is_hot) {
       note += " More partitions would not divide that load. Spread the keys more evenly.";
@@ -208,8 +225,8 @@ std::optional<Overload> FindGroupOverload(const PartitionLimits& limits, const P
     return advise(partitions, partition_reason::kNoGain, VerdictText(name, verdict));
   const std::string behind = fmt::format(
       "Consumer group {} is {} behind, and the target is {}. It reads {} with {}, and producers write {}.",
-      name, Seconds(static_cast<int64_t>(*group.seconds * 1000)),
-      Seconds(static_cast<int64_t>(limits.lag_seconds * 1000)), RecordRateText(verdict.read_per_second),
+      name, PeriodText(static_cast<int64_t>(*group.seconds * 1000)),
+      PeriodText(static_cast<int64_t>(limits.lag_seconds * 1000)), RecordRateText(verdict.read_per_second),
       CountText(group.members, "consumer"), RecordRateText(verdict.written_per_second));
   if (group.members < partitions) {
     return advise(needed, partition_reason::kFewConsumers,
@@ -236,8 +253,7 @@ api::ScalingChange PredictGrowth(const Overload& overload, int32_t count) {
   change.predicted = change.measured * before.busiest / after.busiest;
   change.message = fmt::format(
       "{} With {} partitions and as many consumers, the busiest consumer should get {} instead of {}, and "
-      "the group "
-      "should be able to read {}.",
+      "the group should be able to read {}.",
       overload.decision.note, count, RecordRateText(after.busiest), RecordRateText(before.busiest),
       RecordRateText(change.predicted));
   return change;
@@ -321,9 +337,10 @@ PartitionDecision PlanGrowthFor(const PartitionLimits& limits, const PartitionOb
   if (const GroupLag* harmed = FindHarmedGroup(observed, state)) {
     return blocked(
         partition_reason::kNoGain,
-        fmt::format("they would slow down group {} while it has a backlog and gets no more consumers. The "
-                    "topic waits until that group has caught up or has more than {}.",
-                    NameOf(*harmed), CountText(observed.partitions, "consumer")));
+        fmt::format(
+            "they would slow down group {} while it has a backlog and gets no more consumers. Give that "
+            "group more than {}. Otherwise, the topic grows only after the group has caught up.",
+            NameOf(*harmed), CountText(observed.partitions, "consumer")));
   }
   if (observed.has_full_volume) {
     return blocked(
@@ -342,6 +359,18 @@ PartitionDecision PlanGrowthFor(const PartitionLimits& limits, const PartitionOb
     decision.growth.reset();
   }
   return decision;
+}
+
+PartitionDecision AskForProducers(const api::ScalingChange& change) {
+  const bool is_pending = change.outcome == api::ScalingOutcome::kPending;
+  return {
+      change.to, is_pending ? change.reason : std::string(partition_reason::kNoGain),
+      fmt::format(
+          "The topic has grown from {} to {} partitions, but no producer writes to the new ones. {}",
+          change.from, change.to,
+          is_pending ? "Producers find them when they refresh their metadata, by default within five minutes."
+                     : "Restart the producers, and check how they choose a partition."),
+      std::nullopt, "unused partitions"};
 }
 
 // Returns the decision for the most important of the exceeded targets, or nothing if there is none.
@@ -364,6 +393,9 @@ std::optional<PartitionDecision> DecideForOverloads(const PartitionLimits& limit
     if (found && (!worst || rank(*found) > rank(*worst))) worst = std::move(found);
   }
   if (!worst) return std::nullopt;
+  // Until the producers use the new partitions, the old ones seem to be hot, and further consumers seem to be useless.
+  if (worst->decision.reason != partition_reason::kStuck && AwaitsProducers(observed, state))
+    return AskForProducers(*state.last_change);
   if (!worst->load) return std::move(worst->decision);
   PartitionDecision decision = PlanGrowthFor(limits, observed, state, *worst);
   if (decision.reason == partition_reason::kNoGain) state.postponed = std::move(postponed);
@@ -395,11 +427,13 @@ PartitionDecision HoldDecision(const PartitionLimits& limits, const PartitionObs
     return *held;
   }
   const bool awaits_verdict = std::ranges::any_of(GroupsOf(observed), [&](const GroupLag& group) {
-    return group.verdict.verdict == Verdict::kUnknown && group.seconds > limits.lag_seconds;
+    const Verdict verdict = group.verdict.verdict;
+    return group.seconds > limits.lag_seconds &&
+           (verdict == Verdict::kUnknown || (verdict == Verdict::kFallsBehind && group.is_about_topic));
   });
   if (awaits_verdict || (limits.bytes_per_second > 0 ? state.bytes.empty() : !observed.groups))
     return {observed.partitions, std::string(partition_reason::kNoData),
-            "The load has not been measured yet."};
+            "The load has not been measured for long enough yet."};
   return {observed.partitions, std::string(partition_reason::kWithinTargets),
           "The topic has enough partitions for its load."};
 }

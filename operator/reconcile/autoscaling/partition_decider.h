@@ -12,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lib/kafka/growth_obstacle.h"
@@ -119,9 +120,10 @@ struct PartitionScalingState {
     int64_t time_ms = 0;  // The last time at which the rate called for it.
   };
   std::optional<Postponed> postponed;
-  // The outcome of `last_change` that all measurements since `effect_since_ms` have suggested.
-  api::ScalingOutcome effect = api::ScalingOutcome::kPending;
-  int64_t effect_since_ms = 0;
+  // The outcome of `last_change` that all measurements since `evidence_since_ms` have suggested, and whether its new
+  // partitions were still unused in them.
+  std::pair<api::ScalingOutcome, bool> evidence = {api::ScalingOutcome::kPending, false};
+  int64_t evidence_since_ms = 0;
   // The last decision that found a target exceeded. It outlasts its cause briefly, so that the status does not flap.
   std::optional<PartitionDecision> held;
   int64_t held_ms = 0;

@@ -8,10 +8,11 @@
 #include <array>
 #include <cmath>
 #include <optional>
+#include <random>
+#include <set>
 #include <string>
 #include <vector>
 
-#include <random>
 #include "lib/env/posix/testing/test_seed.h"
 #include "lib/kafka/lag/group_judge.h"
 #include "lib/kafka/lag/testing/model_group.h"
@@ -144,6 +145,8 @@ TEST(PartitionDecider, NamesAHotPartitionEvenIfTheMeanIsWithinTheTarget) {
 TEST(PartitionDecider, DoesNotGrowAgainUntilTheProducersUseTheNewPartitions) {
   TopicRun topic(8);
   topic.used_partitions_ = 8;
+  topic.Run(5 * kMinuteMs, Steady(30));
+  EXPECT_EQ(topic.state_.last_change->outcome, api::ScalingOutcome::kPending);
   topic.Run(10 * kMinuteMs, Steady(30));
   topic.RestartOperator();
   topic.Run(kHourMs, Steady(30));
@@ -387,7 +390,10 @@ class PartitionLagTest : public testing::Test {
           .time_ms = lag.time_ms, .partitions = model_.partitions(), .compacted = false};
       observed.groups = {
           {"readers", model_.consumers(), model_.partitions(), lag.lags[0].Seconds(), lag.groups[0].verdict}};
+      observed.groups->front().written_partitions =
+          lag.CountWrittenPartitions(kafka::lag::ModelGroup::kTopic);
       decision_ = DecidePartitions(limits_, observed, state_);
+      if (state_.last_change) outcomes_.insert(state_.last_change->outcome);
       if (!decision_.growth) continue;
       model_.Resize(decision_.growth->to, model_.consumers());
       state_.last_change = decision_.growth;
@@ -399,7 +405,21 @@ class PartitionLagTest : public testing::Test {
   kafka::lag::GroupJudges judges_;
   PartitionScalingState state_;
   PartitionDecision decision_;
+  std::set<api::ScalingOutcome> outcomes_;  // All outcomes that the status has shown.
 };
+
+TEST_F(PartitionLagTest, JudgesAGrowthOnlyAfterTheProducersHaveFoundTheNewPartitions) {
+  model_.Resize(4, 8);
+  model_.behaviour.discovery_seconds = 300;
+  while (!state_.last_change && model_.now_seconds() < 600) Run(5, 640);
+  Run(240, 640);
+  EXPECT_EQ(decision_.reason, partition_reason::kLag);
+  EXPECT_THAT(decision_.note, HasSubstr("from 4 to 8 partitions, but no producer writes to the new ones"));
+  Run(600, 640);
+  EXPECT_EQ(model_.partitions(), 8);
+  EXPECT_THAT(outcomes_,
+              testing::UnorderedElementsAre(api::ScalingOutcome::kPending, api::ScalingOutcome::kHelped));
+}
 
 TEST_F(PartitionLagTest, GrowsForIdleConsumersAndRecordsTheOutcome) {
   model_.Resize(4, 6);
@@ -416,7 +436,7 @@ TEST_F(PartitionLagTest, GrowsOnlyOnceAFurtherConsumerIsWaiting) {
   Run(3000, 800);
   EXPECT_EQ(model_.partitions(), 4);
   EXPECT_EQ(decision_.reason, partition_reason::kNoGain);
-  EXPECT_THAT(decision_.note, HasSubstr("or has more than 4 consumers"));
+  EXPECT_THAT(decision_.note, HasSubstr("Give that group more than 4 consumers"));
   EXPECT_EQ(decision_.wanted, 10);
   model_.Resize(4, 8);
   Run(90, 800);

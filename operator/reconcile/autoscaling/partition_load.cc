@@ -62,6 +62,11 @@ std::optional<TopicLoad> PartitionRates::Load(int32_t partitions) const {
                    static_cast<int32_t>(busiest - rates_.begin())};
 }
 
+bool PartitionRates::AreUnusedFrom(int32_t first) const {
+  return first < std::ssize(rates_) &&
+         std::all_of(rates_.begin() + first, rates_.end(), [](double rate) { return rate <= 0; });
+}
+
 std::optional<int32_t> ChoosePartitionCount(const TopicLoad& load, int32_t needed, int32_t most, int32_t step,
                                             std::span<const GroupLag> groups) {
   DOHLE_CHECK(step > 0 && load.partitions % step == 0);

@@ -34,6 +34,8 @@ class PartitionRates {
   void Add(std::span<const double> per_second, int64_t elapsed_ms);
   // Returns nothing unless the topic has been measured for 15 seconds with `partitions` partitions.
   std::optional<TopicLoad> Load(int32_t partitions) const;
+  // Returns true if there are partitions from the index `first` on, and none of them has got any record.
+  bool AreUnusedFrom(int32_t first) const;
 
  private:
   std::vector<double> rates_;
@@ -53,6 +55,7 @@ struct GroupLag {
   bool is_about_topic = true;
   // True if the group does not use all partitions yet, because some are withheld to keep the order of keys.
   bool waits = false;
+  int32_t written_partitions = INT32_MAX;  // The partitions from this index on have never had a record.
 };
 
 // Returns the number of partitions to grow to, or nothing if no number up to `most` is worth a growth. The result is a

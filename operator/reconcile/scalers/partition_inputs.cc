@@ -6,6 +6,7 @@ namespace dohle::reconcile::autoscaling {
 
 std::vector<GroupLag> GroupsThatNeedPartitions(const kafka::lag::LagSnapshot& snapshot,
                                                std::string_view topic) {
+  const int32_t written_partitions = snapshot.CountWrittenPartitions(topic);
   std::vector<GroupLag> groups;
   for (const kafka::lag::TopicLag& lag : snapshot.lags) {
     if (lag.topic != topic || lag.unassigned) continue;
@@ -18,6 +19,7 @@ std::vector<GroupLag> GroupsThatNeedPartitions(const kafka::lag::LagSnapshot& sn
     group.is_about_topic = size->verdict.topic == topic || size->verdict.busiest.topic == topic;
     group.waits = std::ranges::any_of(lag.partitions,
                                       [](const auto& partition) { return partition.waits_for.has_value(); });
+    group.written_partitions = written_partitions;
   }
   return groups;
 }

@@ -16,5 +16,16 @@ TEST(PartitionInputsTest, AShareGroupIsNoReasonToAddPartitions) {
   EXPECT_EQ(names, (std::vector<std::string>{"a", "c"}));
 }
 
+TEST(PartitionInputsTest, CountsThePartitionsUpToTheLastOneWithRecords) {
+  using kafka::lag::LogBounds;
+  kafka::lag::LagSnapshot snapshot;
+  snapshot.groups = {{"a", 1}};
+  snapshot.lags = {{"a", "jobs", {}}};
+  snapshot.topics = {{"jobs", {}, {LogBounds{0, 0}, LogBounds{5, 5}, LogBounds{0, 0}}}};
+  EXPECT_EQ(GroupsThatNeedPartitions(snapshot, "jobs").at(0).written_partitions, 2);
+  snapshot.topics[0].partitions.emplace_back();
+  EXPECT_EQ(GroupsThatNeedPartitions(snapshot, "jobs").at(0).written_partitions, 4) << "its end is unknown";
+}
+
 }  // namespace
 }  // namespace dohle::reconcile::autoscaling

@@ -35,6 +35,7 @@ class TopicPlayer {
         replicas_(workload.consumers) {
     model_.behaviour.speed = kConsumerRecordsPerSecond;
     model_.behaviour.shared_limit = workload.database_limit * kConsumerRecordsPerSecond;
+    model_.behaviour.discovery_seconds = workload.discovery_seconds;
     limits_.max_partitions = kTopicMaxPartitions;
     limits_.bytes_per_second = workload.partition_target * kConsumerRecordsPerSecond * kModelRecordBytes;
     limits_.key_order = api::KeyOrder::kRelaxed;
@@ -93,6 +94,7 @@ class TopicPlayer {
     const kafka::lag::GroupSize& group = lag_.groups[0];
     observed.groups = {{group.group, group.members, static_cast<int32_t>(lag_.lags[0].partitions.size()),
                         lag_.lags[0].Seconds(), group.verdict}};
+    observed.groups->front().written_partitions = lag_.CountWrittenPartitions(kafka::lag::ModelGroup::kTopic);
     const autoscaling::PartitionDecision decision = DecidePartitions(limits_, observed, state_);
     if (decision.reason != autoscaling::partition_reason::kNoData) {
       score_.reason = decision.reason;

@@ -40,6 +40,7 @@ struct TopicWorkload {
       0;  // The load that equals targetBytesPerSecondPerPartition, or 0 if that is not set.
   double lag_threshold_seconds = 10;  // For kOnLag, the lag for each consumer, in seconds of its work.
   int32_t restart_seconds = 0;        // If it is positive, the operator restarts at this interval.
+  double discovery_seconds = 0;       // The producers write to new partitions only after this time.
 };
 
 struct TopicScore {

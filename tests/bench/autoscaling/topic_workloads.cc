@@ -108,11 +108,15 @@ std::vector<TopicWorkload> PartitionWorkloads(uint32_t seed) {
   TopicWorkload with_target = TopicStepWorkload(4);
   with_target.name += ", with a target for bytes";
   with_target.partition_target = 0.7;
+  TopicWorkload late_producers = TopicStepWorkload(4);
+  late_producers.name += ", with producers that find new partitions after 5 min";
+  late_producers.discovery_seconds = 300;
   TopicWorkload fixed_bursts = BurstWorkload("Bursts, with fixed consumers", GenerateBursts(seed));
   fixed_bursts.consumer_policy = kFixed;
   return {
       TopicStepWorkload(4),
       with_target,
+      late_producers,
       {"A step to 4 times the load, with a consumer for each partition", 2 * kTopicHourSeconds,
        Plateau(3, 12), 4, 4},
       TopicStepWorkload(10),
