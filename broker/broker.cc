@@ -704,6 +704,8 @@ std::vector<std::string> Broker::ListenerUrls() const {
   return urls;
 }
 
+const metadata::MetadataLog* Broker::metadata_log() const { return parts_->metadata_log.get(); }
+
 std::string Broker::MetricsUrl() const {
   return parts_->admin == nullptr ? "" : parts_->admin->metrics_url();
 }

@@ -16,6 +16,10 @@
 #include "lib/env/processor_times.h"
 #include "lib/env/task.h"
 
+namespace dohle::metadata {
+class MetadataLog;
+}  // namespace dohle::metadata
+
 namespace dohle::object_store {
 class ObjectStore;
 struct Platform;
@@ -75,6 +79,8 @@ class Broker {
   // Returns the metrics URL, such as "http://localhost:9404/metrics", or an empty string if metrics are
   // disabled.
   std::string MetricsUrl() const;
+  // Returns the metadata log, or null until Start() has opened it. Simulations read the metadata through it.
+  const metadata::MetadataLog* metadata_log() const;
 
  private:
   struct Parts;

@@ -154,7 +154,12 @@ env::Task<StatusOr<k8s::Json>> FaultyClient::MergePatch(k8s::Resource resource, 
 }
 env::Task<Status> FaultyClient::Delete(k8s::Resource resource, k8s::ObjectName name,
                                        k8s::DeleteOptions options) {
-  return WithFaults(true, inner_.Delete(resource, std::move(name), std::move(options)));
+  return WithFaults(true, NotifyAndDelete(resource, std::move(name), std::move(options)));
+}
+env::Task<Status> FaultyClient::NotifyAndDelete(k8s::Resource resource, k8s::ObjectName name,
+                                                k8s::DeleteOptions options) {
+  if (before_delete_) before_delete_(resource, name);
+  co_return co_await inner_.Delete(resource, std::move(name), std::move(options));
 }
 
 }  // namespace dohle::tests

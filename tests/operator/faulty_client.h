@@ -3,6 +3,7 @@
 // simulation.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -37,6 +38,9 @@ class FaultyClient : public k8s::Client {
   void ForbidList(const k8s::Resource& resource, std::string ns) {
     forbidden_ = {resource.plural, std::move(ns)};
   }
+  // Sets the one function that is called just before the inner client deletes an object.
+  using DeleteObserver = std::function<void(const k8s::Resource& resource, const k8s::ObjectName& name)>;
+  void BeforeDelete(DeleteObserver observer) { before_delete_ = std::move(observer); }
   // Returns true while the inner client handles a dry run. That client must not suspend.
   bool in_dry_run() const { return in_dry_run_; }
   // Returns the number of writes that the inner client has completed successfully, except for heartbeats.
@@ -63,6 +67,7 @@ class FaultyClient : public k8s::Client {
   env::Task<Status> Before(bool write);
   env::Task<StatusOr<k8s::Json>> ApplyClusterStatus(k8s::Json object, k8s::ApplyOptions options);
   env::Task<StatusOr<k8s::Json>> DryRun(k8s::Resource resource, k8s::Json object, k8s::ApplyOptions options);
+  env::Task<Status> NotifyAndDelete(k8s::Resource resource, k8s::ObjectName name, k8s::DeleteOptions options);
   Status After(bool write);
   template <typename T>
   env::Task<T> WithFaults(bool write, env::Task<T> call);
@@ -71,6 +76,7 @@ class FaultyClient : public k8s::Client {
   env::Random& random_;
   Faults faults_;
   std::string rejected_name_;
+  DeleteObserver before_delete_;
   bool in_dry_run_ = false;
   std::pair<std::string_view, std::string> forbidden_;  // The plural of a kind, and a namespace.
   int64_t writes_ = 0, heartbeats_ = 0;

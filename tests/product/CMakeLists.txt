@@ -8,8 +8,8 @@ dohle_library(product_world PROFILE operator_unoptimised
 
 dohle_library(product_promises PROFILE operator_unoptimised
   SRCS promises/administrator.cc promises/application.cc promises/bucket_damage.cc promises/checker.cc
-    promises/commands.cc promises/copies.cc promises/generator.cc promises/key_order_checker.cc
-    promises/key_order_generator.cc promises/keyed_producer.cc promises/link_checker.cc promises/link_generator.cc
+    promises/commands.cc promises/copies.cc promises/fault_model.cc promises/generator.cc
+    promises/key_order_checker.cc promises/key_order_generator.cc promises/keyed_producer.cc promises/link_checker.cc promises/link_generator.cc
     promises/platform_generator.cc promises/reader.cc promises/standby.cc promises/writer.cc promises/zone_generator.cc
   DEPS product_world kafka_loss_admin link_client sim_shares)
 
@@ -19,8 +19,8 @@ dohle_library(product_cluster PROFILE operator_unoptimised
   DEPS product_world)
 
 dohle_test(product_test
-  SRCS extensions.cc promises/checker_test.cc promises/link_checker_test.cc promises/random_test.cc
-    promises/reverted_fixes_test.cc scenario_test.cc script_test.cc
+  SRCS extensions.cc promises/checker_test.cc promises/fault_model_test.cc promises/link_checker_test.cc
+    promises/random_test.cc promises/reverted_fixes_test.cc scenario_test.cc script_test.cc
   DEPS product_cluster product_promises product_world sim_allocator
   LABELS sim
   TIMEOUT 10800)

@@ -156,6 +156,23 @@ StatusOr<size_t> Faults::Inject(const Fault& fault) {
   return index;
 }
 
+std::vector<std::shared_ptr<Volume>> Faults::VolumesDamagedBy(const Fault& fault) const {
+  using enum FaultKind;
+  const FaultKind kind = fault.kind;
+  if (kind == kDeleteClaim || kind == kEmptyDisk || kind == kRemoveFiles || kind == kCorruptFiles)
+    return machines_.VolumesOf(fault.target);
+  if (kind != kPowerCut && kind != kLoseNode) return {};
+  const Machine* named = machines_.Find(fault.target);
+  std::vector<std::shared_ptr<Volume>> volumes;
+  for (const std::shared_ptr<Volume>& volume : machines_.volumes()) {
+    const Sandbox* user = machines_.UserOf(*volume);
+    const Machine* machine = machines_.Find(user == nullptr ? volume->node : user->node());
+    if (!volume->destroyed && machine != nullptr && (machine == named || machine->zone == fault.target))
+      volumes.push_back(volume);
+  }
+  return volumes;
+}
+
 void Faults::End(size_t index) {
   if (records_[index].ended) return;
   records_[index].ended = surroundings_.sim.now().since_origin();

@@ -20,6 +20,7 @@ class Faults {
   // World documents these methods.
   StatusOr<size_t> Inject(const Fault& fault);
   void End(size_t index);
+  std::vector<std::shared_ptr<Volume>> VolumesDamagedBy(const Fault& fault) const;
   const std::vector<FaultRecord>& records() const { return records_; }
 
  private:

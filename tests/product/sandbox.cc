@@ -7,7 +7,9 @@
 
 #include "broker/backup_command.h"
 #include "broker/broker_process.h"
+#include "broker/metadata/metadata_log.h"
 #include "lib/base/parse_number.h"
+#include "lib/kafka/min_in_sync.h"
 #include "lib/object_store/url.h"
 #include "operator/api/quantity.h"
 #include "operator/k8s/object.h"
@@ -32,6 +34,15 @@ env::Task<void> CallAfter(env::Task<void> task, std::function<void()> action) {
   action();
 }
 
+int32_t ConfiguredMinInSync(const metadata::MetadataImage& image, std::string_view topic) {
+  for (const metadata::ConfigMap* settings :
+       {&image.configs.Topic(topic), &image.configs.Find(metadata::ConfigResourceType::kBroker, "")}) {
+    const auto found = settings->find("min.insync.replicas");
+    if (found != settings->end()) return ParseNumber<int32_t>(found->second).value_or(1);
+  }
+  return 1;
+}
+
 }  // namespace
 
 struct Sandbox::Program {
@@ -54,6 +65,32 @@ Sandbox::Sandbox(const Surroundings& surroundings, const k8s::Json& pod, env::Si
       host_(host) {}
 
 Sandbox::~Sandbox() = default;
+
+int64_t Sandbox::MetadataOffset() const {
+  if (!loaded() || program_->broker == nullptr) return -1;
+  const metadata::MetadataLog* log = program_->broker->broker().metadata_log();
+  return log == nullptr ? -1 : log->cache().Current()->provenance.last_contained_offset.value();
+}
+
+Placement Sandbox::ReadPlacement() const {
+  Placement placement{.metadata_offset = MetadataOffset()};
+  DOHLE_CHECK(placement.metadata_offset >= 0);
+  const metadata::MetadataLog& log = *program_->broker->broker().metadata_log();
+  for (const raft::Voter& voter : log.Describe().voter_set.voters) placement.voters.insert(voter.id());
+  const metadata::ImagePtr image = log.cache().Current();
+  for (const auto& [id, topic] : image->topics.by_id) {
+    const int32_t configured = ConfiguredMinInSync(*image, topic.name);
+    for (const auto& [index, state] : topic.partitions) {
+      const int32_t established = kafka::CountEstablishedReplicas(state.replicas, state.adding_replicas);
+      placement.partitions[fmt::format("{}-{}", topic.name, index.value())] = {
+          {state.replicas.begin(), state.replicas.end()},
+          {state.isr.begin(), state.isr.end()},
+          established,
+          kafka::EffectiveMinInSync(configured, established)};
+    }
+  }
+  return placement;
+}
 
 void Sandbox::Launch(const std::shared_ptr<env::SimProcessState>& process) {
   env::SimWorld& sim = surroundings_.sim;

@@ -44,6 +44,10 @@ class Sandbox {
   bool running() const { return process_ != nullptr && process_->running; }
   // Returns whether that process has also been loaded, which takes a moment.
   bool loaded() const { return program_ != nullptr; }
+  // Returns the offset of the node's committed metadata, or -1 if it has none.
+  int64_t MetadataOffset() const;
+  // Returns the placement in that metadata, which must exist.
+  Placement ReadPlacement() const;
 
   // Runs a process that the kubelet has launched.
   void Launch(const std::shared_ptr<env::SimProcessState>& process);

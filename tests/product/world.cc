@@ -49,6 +49,7 @@ struct World::Parts {
   std::vector<std::string> history;
   std::function<void(const std::string&)> on_note;
   std::vector<std::function<void(const Fault&, bool)>> fault_observers;
+  std::function<bool(const Fault&)> fault_filter;
   std::vector<Event> events;
   Status failure;
   object_store::SimBucket bucket{sim};
@@ -226,6 +227,16 @@ const std::vector<Event>& World::events() const { return parts_->events; }
 
 local::ApiStore& World::store() { return parts_->api.store(); }
 
+Placement World::PlacementOf(std::string_view cluster) const {
+  const Sandbox* newest = nullptr;
+  for (const Sandbox* sandbox : parts_->machines.sandboxes()) {
+    if (IsPartOf(sandbox->name().name, cluster) &&
+        sandbox->MetadataOffset() > (newest == nullptr ? -1 : newest->MetadataOffset()))
+      newest = sandbox;
+  }
+  return newest == nullptr ? Placement() : newest->ReadPlacement();
+}
+
 tests::FaultyClient& World::operator_client() { return parts_->process.client(); }
 
 resources::Options& World::operator_options() { return parts_->process.options(); }
@@ -292,10 +303,20 @@ void World::OnVolumeLoss(std::function<void(const Volume& volume, bool by_fault)
 }
 
 StatusOr<size_t> World::Inject(const Fault& fault) {
+  if (parts_->fault_filter && !parts_->fault_filter(fault))
+    return FailedPreconditionError("the scenario allows no further fault of the kind {}", NameOf(fault.kind));
   for (const auto& observer : parts_->fault_observers) observer(fault, /*done=*/false);
   StatusOr<size_t> index = parts_->faults.Inject(fault);
   for (const auto& observer : parts_->fault_observers) observer(fault, /*done=*/true);
   return index;
+}
+
+void World::SetFaultFilter(std::function<bool(const Fault& fault)> allows) {
+  parts_->fault_filter = std::move(allows);
+}
+
+std::vector<std::shared_ptr<Volume>> World::VolumesDamagedBy(const Fault& fault) const {
+  return parts_->faults.VolumesDamagedBy(fault);
 }
 
 void World::OnFault(std::function<void(const Fault& fault, bool done)> observer) {

@@ -24,6 +24,7 @@
 #include "lib/env/sim/sim_world.h"
 #include "lib/object_store/sim/sim_bucket.h"
 #include "tests/product/api_server.h"
+#include "tests/product/placement.h"
 #include "tests/product/service_routes.h"
 
 namespace dohle {
@@ -178,6 +179,8 @@ class World {
 
   local::ApiStore& store();
   ServiceRoutes& routes();
+  // Returns the placement according to the running node of `cluster` that has the newest metadata.
+  Placement PlacementOf(std::string_view cluster) const;
   // The faults of the API server replace the client's own ones when they begin or end.
   tests::FaultyClient& operator_client();
   // A change of these options applies to the operators that start afterwards.
@@ -213,8 +216,13 @@ class World {
 
   // --- Faults
 
-  // Returns the index of the fault in faults(). Returns kNotFound if the target does not exist or run now.
+  // Returns the index of the fault in faults(). Returns kNotFound if the target does not exist or run now, and
+  // kFailedPrecondition if the filter refuses the fault.
   StatusOr<size_t> Inject(const Fault& fault);
+  // From now on, only the faults for which `allows` returns true are injected.
+  void SetFaultFilter(std::function<bool(const Fault& fault)> allows);
+  // Returns the volumes on which `fault` would destroy bytes now. A deleted claim counts, and a failing disk does not.
+  std::vector<std::shared_ptr<Volume>> VolumesDamagedBy(const Fault& fault) const;
   // Calls `observer` just before and just after each call of Inject(), with no time passing in between.
   void OnFault(std::function<void(const Fault& fault, bool done)> observer);
   // Does nothing if the fault has already ended.

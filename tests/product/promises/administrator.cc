@@ -65,7 +65,7 @@ Administrator::Administrator(Script& script, std::string name, History& history,
       env_(world_.ClientEnv("administrator")),
       cluster_(env_.transport, *env_.executors.front(), world_.Bootstrap(name_), {}) {}
 
-Status Administrator::Recover() {
+Status Administrator::Recover(Tier tier) {
   const absl::Duration deadline = world_.now() + kMaxRecovery;
   absl::Duration next_action = world_.now() + kPatience;
   for (int steady = 0; steady < kSteadySeconds; world_.RunFor(absl::Seconds(1))) {
@@ -86,9 +86,10 @@ Status Administrator::Recover() {
                             condition.message);
       for (const api::PlanStep& step : status.plan)
         text += fmt::format("\n  {} {}: {} {}", step.action, step.object, step.reason, step.blocked_by);
-      return UnavailableError("The advice does not lead to a healthy Cluster: {}", text);
+      return UnavailableError("The advice does not lead to a healthy Cluster{}: {}",
+                              tier == Tier::kSecond ? "" : ", which must repair this damage by itself", text);
     }
-    DOHLE_RETURN_IF_ERROR(FollowAdvice(status));
+    DOHLE_RETURN_IF_ERROR(FollowAdvice(status, tier));
     next_action = world_.now() + kPatience;
   }
   return OkStatus();
@@ -111,13 +112,48 @@ std::vector<Object> Administrator::Owned(std::string_view kind) const {
   return objects;
 }
 
-Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
+Status Administrator::FollowAdvice(const api::ClusterStatus& status, Tier tier) {
   const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
   const std::string reason = IsTrue(status, "Degraded") ? degraded->reason : "";
-  if (reason == "AllVolumesLost") return ReplaceCluster();
+  if (reason == "AllVolumesLost" && tier == Tier::kSecond) return ReplaceCluster();
   std::string advice = reason.empty() ? "" : degraded->message;
   for (const api::PlanStep& step : status.plan) advice += " " + step.blocked_by;
-  RunQuotedCommands(advice);
+  for (const Object& node : world_.List("Node")) {
+    // All machines that can be started again are running by now. A cloud's controller deletes such a Node in any tier.
+    const std::string name = k8s::FindString(*node, "metadata.name");
+    if (k8s::ReadyStatus(*node) != "True" && Mentions(advice, "Node " + name)) Try("delete Node/" + name);
+  }
+  CorrectMistakes(status, advice);
+  if (tier == Tier::kSecond) RepairDamage(status, reason, advice);
+  if (tier == Tier::kFirst) return OkStatus();
+  if (IsTrue(status, "TransactionHanging")) AbortHangingTransactions();
+  if (IsTrue(status, "RecordsLost") && IsTrue(status, "Ready") && AbortHangingTransactions())
+    AcknowledgeLosses().IgnoreError();
+  return OkStatus();
+}
+
+void Administrator::CorrectMistakes(const api::ClusterStatus& status, std::string_view advice) {
+  if (Mentions(advice, "out of a zone; raise spec.brokers")) {
+    const Object cluster = world_.Get("Cluster", name_);
+    const int64_t brokers = k8s::FindInt(*cluster, "spec.brokers", 1) + 1;
+    const std::string limits =
+        k8s::Find(*cluster, "spec.autoscaling") == nullptr
+            ? ""
+            : fmt::format(", autoscaling: {{minBrokers: {0}, maxBrokers: {0}}}", brokers);
+    TryPatch(fmt::format("brokers: {}{}", brokers, limits));
+  }
+  if (Mentions(advice, "to spec.rack.zones again")) TryPatch("rack: {zones: [zone-a, zone-b, zone-c]}");
+  constexpr std::string_view kPreviousUrl = "Set spec.objectStorage.url back to ";
+  if (const size_t found = advice.find(kPreviousUrl); found != std::string_view::npos) {
+    const std::string_view rest = advice.substr(found + kPreviousUrl.size());
+    TryPatch(fmt::format(R"(objectStorage: {{url: "{}"}})", rest.substr(0, rest.find(','))));
+  }
+  // Only a Cluster that was recreated may need this advice.
+  constexpr std::string_view kTakeOver = "set spec.objectStorage.takeOverFrom to ";
+  if (const size_t found = advice.find(kTakeOver); found != std::string_view::npos && recreated_) {
+    const std::string_view rest = advice.substr(found + kTakeOver.size());
+    TryPatch(fmt::format(R"(objectStorage: {{takeOverFrom: "{}"}})", rest.substr(0, rest.find(' '))));
+  }
   for (const api::PlanStep& step : status.plan) {
     if (!Mentions(step.blocked_by, "delete its claims if their data is not needed")) continue;
     const std::string suffix = fmt::format("-{}-{}", name_, step.object.substr(step.object.find('/') + 1));
@@ -126,11 +162,6 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
       if (name.ends_with(suffix)) Try("delete PersistentVolumeClaim/" + name);
     }
   }
-  for (const api::Condition& condition : status.conditions) bucket_damage_.FollowAdvice(condition.message);
-  if (Mentions(advice, "delete the PersistentVolume") || reason == "PartitionsOffline")
-    GiveUpDestroyedVolumes();
-  if (status.quorum_recovery && !status.quorum_recovery->plan.empty())
-    Try("annotate Cluster/" + name_ + " dohle.dev/approve=" + status.quorum_recovery->plan);
   if (const api::Condition* throttle = api::FindCondition(status.conditions, "ThrottleOverridden")) {
     if (Mentions(throttle->message, "`dohle cluster throttle off`"))
       Try("run dohle cluster throttle off --cluster " + name_);
@@ -139,6 +170,30 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
           "follower.replication.throttled.rate --cluster " +
           name_);
   }
+}
+
+void Administrator::RepairDamage(const api::ClusterStatus& status, std::string_view reason,
+                                 std::string_view advice) {
+  if (Mentions(advice, "`kubectl delete configmap " + name_ + "-healing`"))
+    Try("delete ConfigMap/" + name_ + "-healing");
+  if (Mentions(advice, "remove the annotation dohle.dev/unverified-copies")) {
+    for (const Object& claim : Owned("PersistentVolumeClaim"))
+      Try(fmt::format("annotate PersistentVolumeClaim/{} dohle.dev/unverified-copies-",
+                      k8s::FindString(*claim, "metadata.name")));
+  }
+  const std::string restart = fmt::format("`kubectl dohle restart {} ", name_);
+  const bool needs_restart = Mentions(advice, "no other broker") ||
+                             Mentions(advice, "the only copy of the metadata") ||
+                             Mentions(advice, "repair the disk and then");
+  if (const size_t at = advice.find(restart); at != std::string_view::npos && needs_restart) {
+    const std::string_view rest = advice.substr(at + restart.size());
+    Try(fmt::format("run dohle restart {} {}", name_, rest.substr(0, rest.find('`'))));
+  }
+  for (const api::Condition& condition : status.conditions) bucket_damage_.FollowAdvice(condition.message);
+  if (Mentions(advice, "delete the PersistentVolume") || reason == "PartitionsOffline")
+    GiveUpDestroyedVolumes();
+  if (status.quorum_recovery && !status.quorum_recovery->plan.empty())
+    Try("annotate Cluster/" + name_ + " dohle.dev/approve=" + status.quorum_recovery->plan);
   const api::Condition* restored = api::FindCondition(status.conditions, "Restored");
   if (restored != nullptr && restored->reason == "TakeoverNeedsConsent")
     TryPatch(fmt::format(R"(restore: {{takeOverFrom: "{}"}})", backup_.owner));
@@ -148,54 +203,6 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
     if ((reason == "DataDamaged" && Mentions(advice, broker.pod)) ||
         Mentions(advice, fmt::format("`kubectl dohle replace-volumes {} {}`", name_, broker.id)))
       Try(fmt::format("run dohle replace-volumes {} {}", name_, broker.id));
-  }
-  if (IsTrue(status, "TransactionHanging")) AbortHangingTransactions();
-  if (IsTrue(status, "RecordsLost") && IsTrue(status, "Ready") && AbortHangingTransactions())
-    AcknowledgeLosses().IgnoreError();
-  return OkStatus();
-}
-
-void Administrator::RunQuotedCommands(std::string_view message) {
-  for (const Object& node : world_.List("Node")) {
-    // All machines that can be started again are running by now.
-    const std::string name = k8s::FindString(*node, "metadata.name");
-    if (k8s::ReadyStatus(*node) != "True" && Mentions(message, "Node " + name)) Try("delete Node/" + name);
-  }
-  if (Mentions(message, "out of a zone; raise spec.brokers")) {
-    const Object cluster = world_.Get("Cluster", name_);
-    const int64_t brokers = k8s::FindInt(*cluster, "spec.brokers", 1) + 1;
-    const std::string limits =
-        k8s::Find(*cluster, "spec.autoscaling") == nullptr
-            ? ""
-            : fmt::format(", autoscaling: {{minBrokers: {0}, maxBrokers: {0}}}", brokers);
-    TryPatch(fmt::format("brokers: {}{}", brokers, limits));
-  }
-  if (Mentions(message, "to spec.rack.zones again")) TryPatch("rack: {zones: [zone-a, zone-b, zone-c]}");
-  if (Mentions(message, "`kubectl delete configmap " + name_ + "-healing`"))
-    Try("delete ConfigMap/" + name_ + "-healing");
-  if (Mentions(message, "remove the annotation dohle.dev/unverified-copies")) {
-    for (const Object& claim : Owned("PersistentVolumeClaim"))
-      Try(fmt::format("annotate PersistentVolumeClaim/{} dohle.dev/unverified-copies-",
-                      k8s::FindString(*claim, "metadata.name")));
-  }
-  constexpr std::string_view kPreviousUrl = "Set spec.objectStorage.url back to ";
-  if (const size_t found = message.find(kPreviousUrl); found != std::string_view::npos) {
-    const std::string_view rest = message.substr(found + kPreviousUrl.size());
-    TryPatch(fmt::format(R"(objectStorage: {{url: "{}"}})", rest.substr(0, rest.find(','))));
-  }
-  // Only a Cluster that was recreated may need this advice.
-  constexpr std::string_view kTakeOver = "set spec.objectStorage.takeOverFrom to ";
-  if (const size_t found = message.find(kTakeOver); found != std::string_view::npos && recreated_) {
-    const std::string_view rest = message.substr(found + kTakeOver.size());
-    TryPatch(fmt::format(R"(objectStorage: {{takeOverFrom: "{}"}})", rest.substr(0, rest.find(' '))));
-  }
-  const std::string restart = fmt::format("`kubectl dohle restart {} ", name_);
-  const bool needs_restart = Mentions(message, "no other broker") ||
-                             Mentions(message, "the only copy of the metadata") ||
-                             Mentions(message, "repair the disk and then");
-  if (const size_t at = message.find(restart); at != std::string_view::npos && needs_restart) {
-    const std::string_view rest = message.substr(at + restart.size());
-    Try(fmt::format("run dohle restart {} {}", name_, rest.substr(0, rest.find('`'))));
   }
 }
 

@@ -10,6 +10,7 @@
 #include "lib/kafka/client/cluster_client.h"
 #include "operator/api/cluster.h"
 #include "tests/product/promises/bucket_damage.h"
+#include "tests/product/promises/fault_model.h"
 #include "tests/product/promises/history.h"
 #include "tests/product/script.h"
 
@@ -31,8 +32,9 @@ class Administrator {
   // `script` and `history` must outlive this object. `stop_applications` is called before the Cluster is replaced.
   Administrator(Script& script, std::string name, History& history, std::function<void()> stop_applications);
 
-  // Follows the advice until the Cluster is healthy. Returns an error after kMaxRecovery.
-  Status Recover();
+  // Follows the advice until the Cluster is healthy. Returns an error after kMaxRecovery. Mistakes are always corrected,
+  // but the damage is repaired only as far as `tier` lets the Cluster depend on its administrator.
+  Status Recover(Tier tier);
   // Deletes the Cluster by mistake, and applies the same spec again.
   Status RecreateCluster();
   // Adds the cluster's list of losses to the history, and acknowledges them.
@@ -46,9 +48,10 @@ class Administrator {
   void Try(const std::string& command);
 
  private:
-  Status FollowAdvice(const api::ClusterStatus& status);
-  // Runs the commands that `message` quotes, unless they only display something.
-  void RunQuotedCommands(std::string_view message);
+  Status FollowAdvice(const api::ClusterStatus& status, Tier tier);
+  // These two methods follow the parts of `advice` that concern the administrator's own mistakes, and the damage.
+  void CorrectMistakes(const api::ClusterStatus& status, std::string_view advice);
+  void RepairDamage(const api::ClusterStatus& status, std::string_view reason, std::string_view advice);
   void GiveUpDestroyedVolumes();
   // Returns true if no transaction hangs any more.
   bool AbortHangingTransactions();

@@ -154,7 +154,7 @@ bool Hits(const Destruction& destruction, std::string_view topic) {
 
 std::optional<Limit> Checker::ExcuseOf(const Write& write, int64_t at_ms, const Destruction** cause) const {
   std::optional<Limit> excuse;
-  const auto accept = [&](const Limit& limit, const Destruction& destruction) {
+  const auto accept = [&](Limit limit, const Destruction& destruction) {
     excuse = limit;
     *cause = &destruction;
   };
@@ -225,9 +225,9 @@ void Checker::JudgeLoss(const Write& write, const Scan& scan) {
   // A Cluster that is not healthy yet may still be busy with the loss.
   const int64_t deadline_ms = scan.settled ? scan.ended_ms + kMaxUnreportedLossMs : kNever;
   if (IsReported(*cause, scan.partition, deadline_ms)) {
-    result_.limits.insert(excuse->name);
+    result_.limits.insert(*excuse);
   } else if (cause->power_cut && ShowedRisk(*cause)) {
-    result_.limits.insert(kUnflushedTail.name);
+    result_.limits.insert(kUnflushedTail);
   } else if (scan.settled || (!scan.point_ms && !IsServedAfter(write, scan.began_ms))) {
     // The record may expire before any scan of a healthy Cluster.
     Violate("A loss is not reported", fmt::format("{}, after the fault at {}", details, Time(cause->at_ms)));
@@ -343,7 +343,7 @@ bool Checker::CheckDeliveries(const std::string& name, const Group& group) {
       continue;  // The scans judge the losses.
     } else if (cause = CauseOfSkip(write, group); cause != nullptr) {
       if (IsReported(*cause, partition, kNever) || ShowedRisk(*cause)) {
-        result_.limits.insert(kSkippedAfterLoss.name);
+        result_.limits.insert(kSkippedAfterLoss);
       } else {
         Violate("A loss is not reported", fmt::format("the group {} has skipped {}", name, Describe(write)));
       }

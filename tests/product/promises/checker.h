@@ -7,11 +7,11 @@
 //  3. If clients cannot work or records were lost, the status reports it in time. The published lag is the true lag.
 //  4. Following the advice in the status loses nothing more, and every complete restore point restores.
 //
-// Only a fault can excuse a loss, so the first promise also covers the actions of the operator and the administrator.
+// Only damage beyond the first tier of the fault model can excuse a loss, so the first promise also covers the actions of
+// the operator and the administrator. fault_model.h derives the tier, and checks that the operator widens no outage.
 // administrator.h checks that the advice leads to a healthy Cluster, and key_order_checker.h the order of keys.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <set>
 #include <string>
@@ -34,30 +34,25 @@ inline constexpr int64_t kMaxUnreportedLossMs = 60'000;
 // A restore point has the records that were acknowledged at least this long before its time.
 inline constexpr int64_t kRestorePointSlackMs = 2000;
 
-// An outcome that harms an application, but that docs/durability.md lists as a limit. Each one is accepted only after a
-// fault has destroyed the last copy of a batch, and only if the status has shown the loss or the risk.
-struct Limit {
-  std::string_view name;
-  int ceiling_percent = 0;  // The largest share of random seeds in which it may occur.
-};
+// An outcome that harms an application, but that the second tier of the fault model allows (fault_model.h). Each one is
+// accepted only after a fault has destroyed the last copy of a batch, and only if the status has shown the loss or the risk.
+using Limit = std::string_view;
 // The records had no other copy, and the cluster has reported their loss.
-inline constexpr Limit kLastCopyDestroyed{"last-copy-destroyed", 25};
+inline constexpr Limit kLastCopyDestroyed = "last-copy-destroyed";
 // A power cut has destroyed unflushed records, which leaves no evidence. The status did not claim fault tolerance.
-inline constexpr Limit kUnflushedTail{"unflushed-tail", 10};
+inline constexpr Limit kUnflushedTail = "unflushed-tail";
 // The records follow a destroyed batch of their log, so they were set aside and reported.
-inline constexpr Limit kBehindDamage{"behind-damage", 5};
+inline constexpr Limit kBehindDamage = "behind-damage";
 // The outcome of a transaction was destroyed with the coordinator's log.
-inline constexpr Limit kOutcomeDestroyed{"outcome-destroyed", 5};
+inline constexpr Limit kOutcomeDestroyed = "outcome-destroyed";
 // All volumes were lost without a backup, so the tiered records are out of reach.
-inline constexpr Limit kTieredWithoutBackup{"tiered-without-backup", 3};
+inline constexpr Limit kTieredWithoutBackup = "tiered-without-backup";
 // A group has skipped records, because their offsets were used again or its own offsets were destroyed.
-inline constexpr Limit kSkippedAfterLoss{"skipped-after-loss", 15};
-inline constexpr std::array kLimits{kLastCopyDestroyed, kUnflushedTail,       kBehindDamage,
-                                    kOutcomeDestroyed,  kTieredWithoutBackup, kSkippedAfterLoss};
+inline constexpr Limit kSkippedAfterLoss = "skipped-after-loss";
 
 struct Judgement {
   std::vector<std::string> violations;  // It has at most one entry for each rule.
-  std::set<std::string_view> limits;    // The names of the limits that have occurred.
+  std::set<Limit> limits;               // The limits that have occurred.
   int64_t longest_pause_ms = 0;         // The longest pause of a client without a fault.
 };
 

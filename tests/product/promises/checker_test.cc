@@ -89,7 +89,7 @@ TEST_F(PromiseCheckerTest, ALossMustBeReportedEvenIfItsRecordsExpireBeforeTheAud
   scan().end = 1;
   EXPECT_EQ(Verdict(), kUnreported) << "The log is shorter than before.";
   ReportLoss(900'000);
-  EXPECT_EQ(Verdict(), kLastCopyDestroyed.name);
+  EXPECT_EQ(Verdict(), kLastCopyDestroyed);
 }
 
 // A key has moved from orders-0 to orders-1 between the two records. The group has committed the first at 15 s.
@@ -160,7 +160,7 @@ TEST_F(PromiseCheckerTest, APowerCutExcusesNoRecordThatWasDurable) {
   Destruction& power_cut = Destroy();
   ReportLoss(60'000);
   power_cut.durable_ms = 15'000;
-  EXPECT_EQ(Verdict(), kLastCopyDestroyed.name);
+  EXPECT_EQ(Verdict(), kLastCopyDestroyed);
   power_cut.durable_ms = 25'000;
   EXPECT_EQ(Verdict(), kLost);
 }
@@ -208,7 +208,7 @@ TEST_F(PromiseCheckerTest, ADestroyedRecordMustBeReportedInTime) {
   ReportLoss(scan().ended_ms + kMaxUnreportedLossMs + 1);
   EXPECT_EQ(Verdict(), kUnreported);
   --h_.statuses.back().at_ms;
-  EXPECT_EQ(Verdict(), kLastCopyDestroyed.name);
+  EXPECT_EQ(Verdict(), kLastCopyDestroyed);
 }
 
 TEST_F(PromiseCheckerTest, AFaultAfterAFreshStartIsNotTheCauseOfAnEarlierLoss) {
@@ -217,7 +217,7 @@ TEST_F(PromiseCheckerTest, AFaultAfterAFreshStartIsNotTheCauseOfAnEarlierLoss) {
   h_.destructions.insert(h_.destructions.begin(), {.at_ms = 50'000});
   h_.fresh_starts_ms = {70'000};
   h_.statuses.push_back({.at_ms = 60'000, .all_volumes_lost = true});
-  EXPECT_EQ(Verdict(), kTieredWithoutBackup.name);
+  EXPECT_EQ(Verdict(), kTieredWithoutBackup);
   h_.statuses.pop_back();
   EXPECT_EQ(Verdict(), kUnreported);
 }
@@ -238,7 +238,7 @@ TEST_F(PromiseCheckerTest, AReportDoesNotExcuseTheLossOfARecordThatHadACopy) {
   destruction = {.at_ms = 50'000, .first_offsets = {{orders_, 0}}};
   EXPECT_EQ(Verdict(), kLost);
   destruction.in_place = true;
-  EXPECT_EQ(Verdict(), kBehindDamage.name);
+  EXPECT_EQ(Verdict(), kBehindDamage);
 }
 
 TEST_F(PromiseCheckerTest, TheLossOfAVolumeExcusesTheRecordsBehindAHoleInAnotherOne) {
@@ -251,7 +251,7 @@ TEST_F(PromiseCheckerTest, TheLossOfAVolumeExcusesTheRecordsBehindAHoleInAnother
   after.ranges.emplace(orders_, std::pair<int64_t, int64_t>(0, 5));
   destruction = Compare(before, after);
   destruction.at_ms = 50'000;
-  EXPECT_EQ(Verdict(), kBehindDamage.name);
+  EXPECT_EQ(Verdict(), kBehindDamage);
 }
 
 TEST_F(PromiseCheckerTest, AFaultCanDestroyARecordBehindEarlierDamage) {
@@ -279,7 +279,7 @@ TEST_F(PromiseCheckerTest, APowerCutMayLoseRecordsOnlyIfTheStatusShowsTheRisk) {
   Destroy().power_cut = true;
   EXPECT_EQ(Verdict(), kUnreported);
   h_.statuses.front().fault_tolerant = false;
-  EXPECT_EQ(Verdict(), kUnflushedTail.name);
+  EXPECT_EQ(Verdict(), kUnflushedTail);
 }
 
 TEST_F(PromiseCheckerTest, ARestorePointHasTheEarlierRecords) {
@@ -298,7 +298,7 @@ TEST_F(PromiseCheckerTest, NoFaultExcusesASkipUnlessItDestroysSomething) {
   h_.destructions.push_back({.at_ms = 5000, .first_offsets = {{orders_, 0}}});
   EXPECT_EQ(Verdict(), kUnreported);
   ReportLoss(6000);
-  EXPECT_EQ(Verdict(), kSkippedAfterLoss.name);
+  EXPECT_EQ(Verdict(), kSkippedAfterLoss);
 }
 
 TEST_F(PromiseCheckerTest, AResetExcusesASkipOnlyIfTheOffsetHasExpiredDuringAnOutage) {

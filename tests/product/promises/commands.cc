@@ -17,6 +17,7 @@
 #include "tests/product/promises/application.h"
 #include "tests/product/promises/checker.h"
 #include "tests/product/promises/copies.h"
+#include "tests/product/promises/fault_model.h"
 #include "tests/product/promises/reader.h"
 #include "tests/product/promises/standby.h"
 #include "tests/sim/consumer.h"
@@ -89,6 +90,12 @@ class Observer {
   Status Audit();
   Status Restore(const Step& step);
   Status Finish();
+  // Skips every later fault that would leave the first tier of the fault model.
+  Status StayInFirstTier() {
+    stays_in_first_tier_ = true;
+    world_.SetFaultFilter([this](const Fault& fault) { return model_.TierAfter(fault) == Tier::kFirst; });
+    return OkStatus();
+  }
   // Makes Finish() fail if a client has paused for this long without a fault.
   void set_pause_limit(absl::Duration limit) { pause_limit_ = limit; }
 
@@ -129,12 +136,14 @@ class Observer {
   World& world_;
   env::Env& env_;
   History history_;
+  FaultModel model_{world_};
   absl::Duration pause_limit_ = absl::InfiniteDuration();
   sim::Client client_;
   Administrator administrator_;
   std::deque<Application> applications_;  // It includes the killed ones, whose coroutines may still run.
   std::map<std::string, Application*> running_;
   Standby standby_;
+  bool stays_in_first_tier_ = false;
   bool killed_ = false;
   bool reading_ = false;  // Whether ReadSettled() is in progress.
   Object cluster_;
@@ -229,6 +238,7 @@ Status Observer::StartApplication(const Step& step) {
   DOHLE_ASSIGN_OR_RETURN(ApplicationOptions options, ParseApplication(step.words));
   if (standby_.Claims(options.topic)) return standby_.StartLocalClients(options);
   if (running_.contains(options.topic)) return InvalidArgumentError("The topic already has clients.");
+  model_.Start();
   ObserveTopic(options.topic);
   if (options.group != GroupKind::kNone)
     history_.groups[options.topic] = {options.topic, options.group == GroupKind::kShare};
@@ -276,10 +286,12 @@ Copies Observer::FindCopies() const {
 void Observer::OnFault(const Fault& fault, bool done) {
   if (fault.kind == FaultKind::kRestartOperator)
     operator_back_ms_ = NowMs() + absl::ToInt64Milliseconds(kLeaseWait);
-  // The operator's own restarts must not affect any client, and neither must the faults of the standby.
-  if (running_.empty() || fault.kind == FaultKind::kRestartOperator || SparesSource(fault)) return;
   if (!done) faults_before_ = world_.faults().size();
-  if (done && world_.faults().size() == faults_before_) return;  // The fault has found no target.
+  const bool has_target = !done || world_.faults().size() > faults_before_;
+  done ? model_.AfterFault(has_target) : model_.BeforeFault(fault);
+  // The operator's own restarts must not affect any client, and neither must the faults of the standby.
+  if (!has_target || running_.empty() || fault.kind == FaultKind::kRestartOperator || SparesSource(fault))
+    return;
   if (done) history_.disturbances.push_back({NowMs(), kNever, SilencesOperator(fault)});
   if (done && EndangersVolumes(fault.kind) && fault.kind != FaultKind::kPowerCut) written_back_ms_ = 0;
   BucketDamage& bucket = administrator_.bucket_damage();
@@ -292,6 +304,7 @@ void Observer::OnFault(const Fault& fault, bool done) {
     copies_before_fault_ = FindCopies();
     return;
   }
+  if (model_.tier() == Tier::kFirst) return;
   Destruction destruction = Compare(copies_before_fault_, FindCopies());
   if (destruction.first_offsets.empty()) return;
   destruction.at_ms = NowMs();
@@ -385,7 +398,8 @@ Status Observer::FailZone(const Step& step) {
   const Object cluster = world_.Get("Cluster", "main");
   if (cluster == nullptr) return FailedPreconditionError("The Cluster main does not exist.");
   const api::ClusterStatus status = api::DecodeClusterStatus(*cluster);
-  DOHLE_RETURN_IF_ERROR(script_.Run(fmt::format("{} {}\n", step.words[1], step.words[0])));
+  const Status failed = script_.Run(fmt::format("{} {}\n", step.words[1], step.words[0]));
+  if (!failed.ok()) return stays_in_first_tier_ ? OkStatus() : failed;
   for (const api::ZoneStatus& zone : status.fault_tolerance.zones) {
     if (zone.name != step.words[0] || zone.survives_loss != api::Observed(true)) continue;
     world_.Note("The status has claimed that the Cluster survives this.");
@@ -411,15 +425,16 @@ Status Observer::ResumeApplications() {
 Status Observer::Recover() {
   world_.EndAll();
   const int64_t began_ms = NowMs();
-  DOHLE_RETURN_IF_ERROR(administrator_.Recover());
+  DOHLE_RETURN_IF_ERROR(administrator_.Recover(model_.tier()));
   // The status may not have shown the last fault yet. The checker limits that delay.
   const bool early = NowMs() - began_ms < kMaxUnreportedOutageMs;
   Status resumed = ResumeApplications();
   if (!resumed.ok() && early && !history_.statuses.empty() && !history_.statuses.back().claims_health) {
-    DOHLE_RETURN_IF_ERROR(administrator_.Recover());
+    DOHLE_RETURN_IF_ERROR(administrator_.Recover(model_.tier()));
     resumed = ResumeApplications();
   }
   DOHLE_RETURN_IF_ERROR(resumed);
+  model_.OnHealthy();
   for (Disturbance& disturbance : history_.disturbances)
     disturbance.until_ms = std::min(disturbance.until_ms, NowMs());
   return OkStatus();
@@ -442,7 +457,7 @@ Status Observer::Restore(const Step& step) {
     // The checks in the background may take hours. A verification covers the whole journal, but only the latest records.
     DOHLE_RETURN_IF_ERROR(script_.Run("try run dohle backup verify\n"));
     world_.RunFor(kDamageNoticed);
-    DOHLE_RETURN_IF_ERROR(administrator_.Recover());
+    DOHLE_RETURN_IF_ERROR(administrator_.Recover(model_.tier()));
     if (damage.has_hit_records()) earliest_ms = NowMs();
     if (!damage.has_hit_records()) DOHLE_RETURN_IF_ERROR(damage.KeepCompletePoints(restore_points_ms_));
   }
@@ -524,7 +539,7 @@ Status Observer::CheckFinalState() {
   for (const auto& [topic, application] : running_) application->StopProducers();
   world_.RunFor(history_.destructions.empty() ? kLagSettles : absl::Milliseconds(kMaxUnreportedLossMs));
   // An autoscaler may have begun another change by now.
-  DOHLE_RETURN_IF_ERROR(administrator_.Recover());
+  DOHLE_RETURN_IF_ERROR(administrator_.Recover(model_.weakest_tier()));
   DOHLE_RETURN_IF_ERROR(administrator_.AcknowledgeLosses());
   for (const auto& [topic, application] : running_) {
     DOHLE_ASSIGN_OR_RETURN(const std::vector<Scan> scans, ReadSettled(topic));
@@ -574,6 +589,7 @@ Status Observer::Finish() {
   for (const Event& event : world_.events()) occurred.insert(event.reason);
   world_.Note(fmt::format("The longest pause without a fault took {} ms.", judgement.longest_pause_ms));
   world_.Note(fmt::format("{} {}", kOccurredNote, fmt::join(occurred, " ")));
+  world_.Note(fmt::format("{} {}", kTierNote, NameOf(model_.weakest_tier())));
   world_.Note(fmt::format("{} {}", kLimitsNote, fmt::join(judgement.limits, " ")));
   if (absl::Milliseconds(judgement.longest_pause_ms) >= pause_limit_)
     judgement.violations.push_back(fmt::format("A client has paused for {} ms.", judgement.longest_pause_ms));
@@ -601,6 +617,7 @@ void AddPromises(Script& script) {
     observer->set_pause_limit(limit);
     return OkStatus();
   });
+  script.AddCommand("stay-in-first-tier", 0, [observer](const Step&) { return observer->StayInFirstTier(); });
   script.AddCommand("write-back", 0, [observer](const Step&) { return observer->WriteBack(); });
   script.AddCommand("fail-zone", 2, [observer](const Step& step) { return observer->FailZone(step); });
   script.AddCommand("recover", 0, [observer](const Step&) {

@@ -646,6 +646,13 @@ void DrawBusyPartitions(uint64_t seed, DrawnScenario& drawn) {
   drawn.text.insert(drawn.text.find("log.cleaner.backoff.ms"), "replica.fetch.max.bytes: 256, ");
 }
 
+// Without this, only about half of the seeds would stay in the first tier, and few of those would have any damage.
+void DrawFirstTier(uint64_t seed, DrawnScenario& drawn) {
+  if (drawn.features.contains("no-fault") || !Xoshiro(seed ^ 0x74696572).Chance(0.2)) return;
+  drawn.features.insert("first-tier");
+  drawn.text.insert(0, "stay-in-first-tier\n");
+}
+
 }  // namespace
 
 DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
@@ -664,6 +671,7 @@ DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
   if (extras.dead_letters) DrawDeadLetters(seed, drawn);
   if (extras.link) DrawLink(seed, drawn);
   if (extras.platform) DrawPlatform(seed, drawn);
+  if (extras.first_tier) DrawFirstTier(seed, drawn);
   return drawn;
 }
 

@@ -148,7 +148,7 @@ struct StatusSample {
 };
 
 // The batches of which a fault has destroyed the last intact copy on any volume or in a chunk. This is the only part of the history
-// that no user could see.
+// that no user could see. Damage within the first tier of the fault model is not recorded, because it excuses nothing.
 struct Destruction {
   int64_t at_ms = 0;
   bool power_cut = false;

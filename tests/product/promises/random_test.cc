@@ -1,6 +1,5 @@
 // Runs the scenarios that generator.h draws. By default, only a few seeds run. These variables change that:
 //  - DOHLE_SIM_SEEDS=n runs n seeds, and DOHLE_SIM_SECONDS=s runs as many as fit into s seconds.
-//    If a limit is then above its ceiling, the search continues up to kSeedsForCeilings.
 //  - DOHLE_SIM_FIRST=n sets the first seed. `make sim` chooses a new one each time.
 //  - DOHLE_SEED=n repeats one seed, and prints its scenario and its whole history.
 //  - DOHLE_SIM_FEATURE=name skips the seeds that have not drawn that feature.
@@ -30,8 +29,8 @@
 
 #include "lib/base/testing/without_rule.h"
 #include "lib/base/text_list.h"
-#include "tests/product/promises/checker.h"
 #include "tests/product/promises/commands.h"
+#include "tests/product/promises/fault_model.h"
 #include "tests/product/promises/generator.h"
 #include "tests/support/test_scale.h"
 
@@ -56,6 +55,7 @@ struct Coverage {
     ++seeds;
     simulated += outcome.simulated;
     for (const std::string& limit : WordsAfter(outcome, kLimitsNote)) ++limits[limit];
+    for (const std::string& tier : WordsAfter(outcome, kTierNote)) ++tiers[tier];
     for (const std::string& word : WordsAfter(outcome, kOccurredNote)) {
       if (word.front() >= 'a') {
         features.insert(word);
@@ -71,17 +71,6 @@ struct Coverage {
     }
   }
 
-  // Returns the names of the limits that have occurred too often. Two additional seeds allow for chance.
-  std::vector<std::string_view> LimitsAboveCeiling() const {
-    std::vector<std::string_view> names;
-    for (const Limit& limit : kLimits) {
-      const auto count = limits.find(std::string(limit.name));
-      if (count != limits.end() && count->second > 2 + seeds * limit.ceiling_percent / 100)
-        names.push_back(limit.name);
-    }
-    return names;
-  }
-
   std::string Report() const {
     const size_t runs = static_cast<size_t>(seeds) + failed.size();
     std::string text = fmt::format(
@@ -90,8 +79,10 @@ struct Coverage {
         seeds, runs, first_seed, absl::ToDoubleSeconds(simulated),
         absl::ToDoubleSeconds(cost) / static_cast<double>(runs));
     if (!failed.empty()) text += fmt::format("Failed seeds: {}\n", fmt::join(failed, " "));
-    for (const auto& [title, counts] :
-         {std::pair{"Features and faults", &singles}, {"Events", &events}, {"Limits", &limits}}) {
+    for (const auto& [title, counts] : {std::pair{"Features and faults", &singles},
+                                        {"Events", &events},
+                                        {"Tiers", &tiers},
+                                        {"Limits", &limits}}) {
       text += fmt::format("{}:", title);
       for (const auto& [name, count] : *counts) text += fmt::format(" {}={}", name, count);
       text += "\n";
@@ -111,7 +102,7 @@ struct Coverage {
   std::set<uint64_t> failed;
   absl::Duration simulated;
   absl::Duration cost;  // This includes the failed seeds.
-  std::map<std::string, int> singles, events, limits;
+  std::map<std::string, int> singles, events, tiers, limits;
   std::map<std::pair<std::string, std::string>, int> pairs;
 };
 
@@ -138,15 +129,15 @@ void ReportFailedSeed(uint64_t seed, const std::string& scenario, const Outcome&
                 << "Repeat it with DOHLE_SEED=" << seed << " tests/run RandomScenarioTest";
 }
 
-// The few seeds of a short search often exceed a ceiling by chance, so this many seeds decide.
-constexpr uint64_t kSeedsForCeilings = 200;
+// The share of the first tier varies too much among fewer seeds.
+constexpr int kSeedsForShareOfTiers = 200;
 
 // The children inherit the handler that sets this flag, so the signal does not end them.
 volatile std::sig_atomic_t search_interrupted = 0;
 
 TEST(RandomScenarioTest, PromisesHold) {
   const auto only = NumberFromEnvironment("DOHLE_SEED");
-  auto seconds = only ? std::nullopt : NumberFromEnvironment("DOHLE_SIM_SECONDS");
+  const auto seconds = only ? std::nullopt : NumberFromEnvironment("DOHLE_SIM_SECONDS");
   const uint64_t jobs = std::max<uint64_t>(NumberFromEnvironment("DOHLE_SIM_JOBS").value_or(1), 1);
   const std::vector<uint64_t> seeds = SimulationSeeds(1, 40);
   const std::vector<Extension> extensions = AllExtensions();
@@ -161,15 +152,9 @@ TEST(RandomScenarioTest, PromisesHold) {
   ScenarioPool pool;
   const auto previous_handler = std::signal(SIGINT, [](int) { search_interrupted = 1; });
   const char* feature = only ? nullptr : std::getenv("DOHLE_SIM_FEATURE");
-  for (uint64_t started = 0, wanted = seeds.size(), next = coverage.first_seed;;) {
+  for (uint64_t started = 0, next = coverage.first_seed;;) {
     const bool time_is_up = seconds && coverage.cost >= absl::Seconds(*seconds);
-    if (time_is_up && started < kSeedsForCeilings && !coverage.LimitsAboveCeiling().empty()) {
-      fmt::print("A limit is above its ceiling, so the search continues up to {} seeds.\n",
-                 kSeedsForCeilings);
-      seconds.reset();
-      wanted = kSeedsForCeilings;
-    }
-    const bool more = seconds ? !time_is_up : started < wanted;
+    const bool more = seconds ? !time_is_up : started < seeds.size();
     if (more && search_interrupted == 0 && pool.running() < jobs) {
       const DrawnScenario candidate = DrawScenario(next++);
       if (feature != nullptr && !candidate.features.contains(feature)) {
@@ -197,8 +182,10 @@ TEST(RandomScenarioTest, PromisesHold) {
   std::signal(SIGINT, previous_handler);
   fmt::print("{}", coverage.Report());
   EXPECT_FALSE(search_interrupted != 0) << "The search was interrupted.";
-  for (const std::string_view name : coverage.LimitsAboveCeiling())
-    ADD_FAILURE() << "The limit " << name << " has occurred more often than checker.h allows.";
+  if (feature == nullptr && coverage.seeds >= kSeedsForShareOfTiers) {
+    EXPECT_GE(2 * coverage.tiers[std::string(NameOf(Tier::kFirst))], coverage.seeds)
+        << "At least half of the seeds must stay in the first tier of the fault model.";
+  }
 }
 
 }  // namespace

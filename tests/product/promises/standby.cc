@@ -365,7 +365,7 @@ void Standby::FollowAdvice(const link::LinkStatus& status) {
 
 Status Standby::Recover() {
   if (!created_) return OkStatus();
-  DOHLE_RETURN_IF_ERROR(clients().administrator.Recover());
+  DOHLE_RETURN_IF_ERROR(clients().administrator.Recover(Tier::kSecond));
   const absl::Duration deadline = world_.now() + kMaxLinkRecovery;
   absl::Duration next_action = world_.now() + kLinkPatience;
   // The link lists the source's topics every five seconds.

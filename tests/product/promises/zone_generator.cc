@@ -59,7 +59,7 @@ std::string ZoneGenerator::DrawAction() {
   if (!drawn_.features.contains("no-fault") && Draw(0.4, "zone-outage")) {
     const char* outage = AnyOutage();
     const char zone = AnyZone();
-    return fmt::format("{} zone-{} for {}s\n", outage, zone, random_.Chance(0.5) ? 20 : 150);
+    return fmt::format("try {} zone-{} for {}s\n", outage, zone, random_.Chance(0.5) ? 20 : 150);
   }
   if (Draw(0.1, "omit-zones")) return SetList("null");
   if (Draw(0.25, "remove-brokers"))

@@ -1,0 +1,26 @@
+// Describes where a simulated Cluster keeps its replicas. The checkers read it from the brokers' memory, so that
+// reading it takes no time and changes no schedule.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "lib/base/ids.h"
+
+namespace dohle::product {
+
+struct Placement {
+  struct Partition {
+    std::set<NodeId> replicas, in_sync;
+    int32_t established = 0;  // The number of replicas without those that a reassignment is still adding.
+    int32_t min_in_sync = 1;  // The effective min.insync.replicas.
+  };
+
+  int64_t metadata_offset = -1;                 // It is -1 if no node has any metadata.
+  std::map<std::string, Partition> partitions;  // The keys are the names of the logs, such as "orders-0".
+  std::set<NodeId> voters;
+};
+
+}  // namespace dohle::product

@@ -1,0 +1,168 @@
+#include "tests/product/promises/fault_model.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+
+#include "broker/metadata/metadata_log.h"
+#include "lib/base/parse_number.h"
+#include "lib/base/text_list.h"
+#include "operator/k8s/object.h"
+#include "tests/operator/faulty_client.h"
+#include "tests/product/promises/bucket_damage.h"
+
+namespace dohle::product::promises {
+namespace {
+
+// The operator cannot know of a change that has happened between its check and its deletion of the Pod.
+constexpr size_t kSecondsToNotice = 3;
+// A broker that the operator has stopped leaves the in-sync replicas within this time.
+constexpr absl::Duration kTimeToLeave = absl::Seconds(5);
+
+bool HitsSomeFiles(FaultKind kind) {
+  return kind == FaultKind::kRemoveFiles || kind == FaultKind::kCorruptFiles;
+}
+
+// Returns the node of a name such as "main-broker-2" or "data-main-2".
+NodeId NodeOfName(std::string_view name) {
+  return NodeId(ParseNumber<int32_t>(name.substr(name.rfind('-') + 1)).value_or(kNoNode.value()));
+}
+
+// Returns the directories of the logs that have a file matching `pattern`. A file beside these directories, such as a
+// checkpoint, concerns all of them.
+std::set<std::string> LogsMatching(env::SimDisk& disk, const std::string& pattern) {
+  std::set<std::string> logs;
+  for (const std::string& files : {pattern, pattern + "/*"}) {
+    for (const auto& [path, content] : FilesOf(disk, files)) {
+      const std::vector<std::string_view> parts = NonEmptyParts(path, '/');
+      if (parts.size() > 2) {
+        logs.emplace(parts[1]);
+      } else if (pattern != "*") {
+        return LogsMatching(disk, "*");
+      }
+    }
+  }
+  return logs;
+}
+
+}  // namespace
+
+std::string_view NameOf(Tier tier) {
+  return tier == Tier::kFirst ? "first" : tier == Tier::kUnflushed ? "unflushed" : "second";
+}
+
+Tier TierOf(std::span<const Damage> damages) {
+  std::map<std::string, std::set<NodeId>> damaged;
+  bool exceeded = false;
+  for (const Damage& damage : damages) {
+    if (DamagesObjects(damage.kind)) return Tier::kSecond;  // An object has no replicas.
+    const Placement& placement = damage.placement;
+    for (const auto& [node, log] : damage.logs) {
+      const auto partition = placement.partitions.find(log);
+      if (log == metadata::kMetadataLogDirectory && placement.voters.contains(node)) {
+        damaged[log].insert(node);
+        exceeded |= 2 * damaged[log].size() >= placement.voters.size();
+      } else if (partition != placement.partitions.end() && partition->second.replicas.contains(node)) {
+        damaged[log].insert(node);
+        exceeded |= std::ssize(damaged[log]) >= partition->second.min_in_sync;
+      }
+    }
+  }
+  if (!exceeded) return Tier::kFirst;
+  const auto is_power_cut = [](const Damage& damage) { return damage.kind == FaultKind::kPowerCut; };
+  return std::ranges::all_of(damages, is_power_cut) ? Tier::kUnflushed : Tier::kSecond;
+}
+
+std::optional<std::string> FindPartitionThatNeeds(NodeId id, const Placement& placement,
+                                                  const std::set<NodeId>& stopping) {
+  for (const auto& [name, partition] : placement.partitions) {
+    if (!partition.in_sync.contains(id) || partition.min_in_sync >= partition.established) continue;
+    const auto others = std::ranges::count_if(
+        partition.in_sync, [&](NodeId other) { return other != id && !stopping.contains(other); });
+    if (others + 1 == partition.min_in_sync) return name;
+  }
+  return std::nullopt;
+}
+
+void FaultModel::Start() {
+  if (std::exchange(started_, true)) return;
+  world_.Every(absl::Seconds(1), [this] {
+    recent_placements_.push_back(CurrentPlacement());
+    if (recent_placements_.size() > kSecondsToNotice) recent_placements_.pop_front();
+  });
+  world_.operator_client().BeforeDelete([this](const k8s::Resource& resource, const k8s::ObjectName& name) {
+    if (resource == k8s::kPods && IsPartOf(name.name, "main")) OnOperatorDeletesPod(name);
+  });
+}
+
+const Placement& FaultModel::CurrentPlacement() {
+  // The nodes that run after a crash may be behind. A Cluster that was founded again has new offsets.
+  Placement newest = world_.PlacementOf("main");
+  if (newest.metadata_offset >= placement_.metadata_offset) placement_ = std::move(newest);
+  return placement_;
+}
+
+std::optional<Damage> FaultModel::DamageOf(const Fault& fault) {
+  if (DamagesObjects(fault.kind)) return Damage{fault.kind};
+  Damage damage{fault.kind};
+  for (const std::shared_ptr<Volume>& volume : world_.VolumesDamagedBy(fault)) {
+    if (volume->claim.find("-main-") == std::string::npos) continue;
+    for (const std::string& log :
+         LogsMatching(*volume->disk, HitsSomeFiles(fault.kind) ? fault.argument : "*"))
+      damage.logs.emplace(NodeOfName(volume->claim), log);
+  }
+  if (damage.logs.empty()) return std::nullopt;
+  damage.placement = CurrentPlacement();
+  return damage;
+}
+
+Tier FaultModel::TierAfter(const Fault& fault) {
+  std::vector<Damage> damages = damages_;
+  if (std::optional<Damage> damage = DamageOf(fault)) damages.push_back(*std::move(damage));
+  return TierOf(damages);
+}
+
+void FaultModel::AfterFault(bool has_occurred) {
+  std::optional<Damage> damage = std::exchange(pending_, std::nullopt);
+  if (!damage || !has_occurred) return;
+  const Tier before = tier();
+  damages_.push_back(*std::move(damage));
+  weakest_tier_ = std::max(weakest_tier_, tier());
+  if (tier() != before) world_.Note(fmt::format("The damage has reached the tier \"{}\".", NameOf(tier())));
+}
+
+void FaultModel::OnHealthy() {
+  // A healthy Cluster may not have read a damaged file or object yet.
+  std::erase_if(damages_, [](const Damage& damage) {
+    return !HitsSomeFiles(damage.kind) && !DamagesObjects(damage.kind);
+  });
+  placement_ = world_.PlacementOf("main");
+}
+
+void FaultModel::OnOperatorDeletesPod(const k8s::ObjectName& name) {
+  const Object cluster = world_.Get("Cluster", "main"), pod = world_.Get("Pod", name.name);
+  const auto is_going = [](const Object& object) {
+    return object == nullptr || k8s::Find(*object, "metadata.deletionTimestamp") != nullptr;
+  };
+  if (is_going(cluster) || k8s::FindBool(*cluster, "spec.hibernated", false) || is_going(pod)) return;
+  // Without a quorum, the metadata keeps a broker in sync although it serves nothing.
+  if (k8s::ReadyStatus(*pod) != "True") return;
+  const NodeId id = NodeOfName(name.name);
+  std::erase_if(stops_, [&](const Stop& stop) { return world_.now() - stop.time > kTimeToLeave; });
+  std::set<NodeId> stopping;
+  for (const Stop& stop : stops_) stopping.insert(stop.id);
+  stops_.push_back({world_.now(), id});
+  const std::optional<std::string> partition = FindPartitionThatNeeds(id, CurrentPlacement(), stopping);
+  const auto needs_it = [&](const Placement& earlier) {
+    return FindPartitionThatNeeds(id, earlier, stopping).has_value();
+  };
+  if (partition && std::ranges::all_of(recent_placements_, needs_it)) {
+    world_.Fail(fmt::format(
+        "The operator has widened an outage: it deletes the Pod {}, without which {} refuses writes.",
+        name.name, *partition));
+  }
+}
+
+}  // namespace dohle::product::promises
