@@ -7,6 +7,7 @@
 #include "broker/controller/min_isr.h"
 #include "broker/controller/replica_lists.h"
 #include "lib/base/parse_number.h"
+#include "lib/base/rule.h"
 
 namespace dohle::controller {
 namespace {
@@ -65,7 +66,7 @@ ApiError CheckPartition(const UnavailableNodes& unavailable, const PartitionView
   const auto left =
       std::ranges::count_if(partition.state.isr, [&](NodeId id) { return !unavailable.Has(id); });
   DOHLE_CHECK(left < std::ssize(partition.state.isr));  // The node that is restarted does not count.
-  if (left >= min_isr) return ApiError();
+  if (left >= min_isr || !DOHLE_RULE(restart_waits_for_replicas)) return ApiError();
   const int64_t replicas = std::ssize(partition.state.replicas);
   // This partition cannot tolerate any restart, so it is enough that no other replica is down.
   if (replicas <= min_isr && left == replicas - 1 && unavailable.permits().empty()) return ApiError();

@@ -214,3 +214,6 @@ DOHLE_DEFINE_RULE(show_losses)
 DOHLE_DEFINE_RULE(name_foreign_throttles)
 // A topic that a Kafka Streams application reads grows only with an approval.
 DOHLE_DEFINE_RULE(review_growth)
+// A serving broker restarts only if its partitions have enough other in-sync replicas. The controller's restart permit
+// checks that again.
+DOHLE_DEFINE_RULE(restart_waits_for_replicas)

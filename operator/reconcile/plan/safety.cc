@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "lib/base/check.h"
+#include "lib/base/rule.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/resources/cluster_context.h"
@@ -146,6 +147,7 @@ struct SafetyCheck {
     int64_t needed = std::max(1, topology.topics[partition.topic].min_in_sync_replicas);
     if (rule == kNoReplicas) return fmt::format("partition {} still has a replica on the broker", name());
     if (rule == kAllInSync) {
+      if (!DOHLE_RULE(restart_waits_for_replicas)) return std::nullopt;
       if (in_sync && std::ssize(partition.in_sync) < partition.replication_factor())
         return fmt::format("partition {} has other replicas that are not in sync", name());
       const bool shared = std::ranges::any_of(partition.in_sync,

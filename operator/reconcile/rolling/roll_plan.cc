@@ -8,6 +8,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "lib/base/check.h"
 #include "lib/base/parse_number.h"
+#include "lib/base/rule.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
 #include "operator/reconcile/kafka/topology_queries.h"
@@ -148,7 +149,7 @@ class RollPlanner {
                          CountText(CountLeaderless(*topology_), "partition"), NameOf(*topology_, *offline));
     }
     const auto lagging = std::ranges::find_if(all, IsUnderReplicated);
-    if (lagging == all.end()) return "";
+    if (lagging == all.end() || !DOHLE_RULE(restart_waits_for_replicas)) return "";
     return fmt::format("the cluster has {}, such as {}",
                        CountText(CountUnderReplicated(*topology_), "under-replicated partition"),
                        NameOf(*topology_, *lagging));
@@ -195,7 +196,7 @@ class RollPlanner {
     }
     // NextWave() keeps min.insync.replicas only for partitions that have an in-sync replica to spare. No
     // partition may lack one merely because a replica is still catching up.
-    DOHLE_CHECK(CountUnderReplicated(*topology_) == 0);
+    if (DOHLE_RULE(restart_waits_for_replicas)) DOHLE_CHECK(CountUnderReplicated(*topology_) == 0);
     const NodeId controller = topology_->quorum.leader;
     Wave wave = NextWave(*topology_, Outdated(), static_cast<size_t>(std::max(1, limits_.max_unavailable)),
                          controller);
