@@ -282,7 +282,7 @@ env::Task<StatusOr<kafka::BrokerHeartbeatResponse>> Controller::BrokerHeartbeat(
     const NodeId broker(request.broker_id);
     const Offset registration_offset = sessions_->RegistrationOffset(context.image, broker);
     const bool lossy = broker == NodeId(lossy_broker_.load()) && IsDispensable(context, broker);
-    // The unfencing of a partition's only replica would otherwise elect it before its log is known.
+    // Unfencing the broker can elect a leader, and that election should know the logs in this heartbeat.
     if (CheckBrokerEpoch(context, broker, BrokerEpoch(request.broker_epoch)).ok())
       elect |= runner_->log_reports().Update(context.image, request);
     HeartbeatDecision decision = DecideHeartbeat(context, *sessions_, registration_offset, request, lossy);

@@ -104,7 +104,6 @@ class Builder {
   struct Leader {
     NodeId id = kNoNode;
     bool unclean = false;
-    NodeId former = kNoNode;  // A former replica that must be assigned again before the election.
   };
 
   bool CanLead(NodeId id) const {
@@ -151,7 +150,7 @@ class Builder {
     const bool may_lose_records = change_.election == Election::kUnclean;
     if (!may_lose_records && !NeedsUncleanRecovery(partition_)) return {};
     const LogComparison logs = partition_.leader == kNoNode ? CompareLogs(context_, view_) : LogComparison();
-    if (!may_lose_records && !(logs.awaited.empty() && logs.unheard.empty())) return {.former = logs.former};
+    if (!may_lose_records && !logs.awaited.empty()) return {};
     for (const Replicas* candidates : {&logs.best, &logs.behind, &replicas_}) {
       for (const NodeId id : *candidates) {
         if (Contains(replicas_, id) && CanLead(id)) return {id, true};
@@ -161,19 +160,8 @@ class Builder {
     return {};
   }
 
-  // Assigns a former replica again. It counts as being added, so it does not raise the effective min.insync.replicas.
-  // The new leader epoch makes the broker describe the log again, which shows whether that log still exists.
-  void Reinstate(NodeId former) {
-    DOHLE_CHECK(partition_.leader == kNoNode && !Contains(replicas_, former));
-    for (Replicas* list : {&replicas_, &adding_, &removing_}) list->push_back(former);
-    adding_ = Sorted(std::move(adding_));
-    removing_ = Sorted(std::move(removing_));
-    record_.leader = kNoNode.value();
-  }
-
   void Elect() {
     const Leader leader = Choose();
-    if (leader.former != kNoNode && !change_.replicas) return Reinstate(leader.former);
     // A leader that is outside the ISR is elected like any other replica, which puts it back into the ISR.
     if (leader.id == partition_.leader && (leader.id == kNoNode || Contains(isr_, leader.id))) return;
     if (Contains(elr_, leader.id)) {

@@ -54,48 +54,6 @@ void RankLogs(ReplicaLogs& logs, LogComparison& comparison) {
     (rank(each) == rank(logs.front()) ? comparison.best : comparison.behind).push_back(each.first);
 }
 
-// Sets `comparison.former` if a former replica has more records than the `logs` of all current replicas.
-void CompareFormerReplicas(const DecisionContext& context, const PartitionView& partition, ReplicaLogs logs,
-                           LogComparison& comparison) {
-  // An unclean election would not wait for the former replica anyway.
-  if (!comparison.awaited.empty() || logs.empty() || partition.settings.unclean_election) return;
-  // A broker epoch is the offset of the registration, which ends the leadership of the previous process at the latest.
-  int64_t restart_offset = -1, highest_start = 0;
-  bool only_crashed = false;
-  for (const auto& [id, log] : logs) {
-    restart_offset = std::max(restart_offset, context.image.cluster.Broker(id)->epoch.value());
-    highest_start = std::max(highest_start, log.log_start_offset);
-    only_crashed =
-        only_crashed || (log.was_in_sync && !log.lost_power && !log.damaged && log.log_end_offset > 0);
-  }
-  const LogReports& reports = context.log_reports;
-  for (const auto& [id, broker] : context.image.cluster.brokers) {
-    if (partition.state.HasReplica(id) || !context.image.cluster.IsActive(id) || reports.CannotReport(broker))
-      continue;
-    if (const LeaderlessLog* log = reports.Find(broker, partition)) {
-      // A log with only deleted records would win by its epoch, because an emptied log has none.
-      if (log->log_end_offset > highest_start) logs.emplace_back(id, *log);
-    } else if (!only_crashed && !reports.HasApplied(broker, restart_offset)) {
-      comparison.unheard.push_back(id);
-    }
-  }
-  LogComparison all;
-  RankLogs(logs, all);
-  // The ranking is stable, so a current replica is first if it is among the best.
-  if (partition.state.HasReplica(all.best.front())) return;
-  comparison.former = all.best.front();
-  comparison.awaited = {comparison.former};
-}
-
-LogComparison CompareOnlyReplica(const DecisionContext& context, const PartitionView& partition) {
-  LogComparison comparison{.best = partition.state.replicas};
-  const metadata::BrokerRegistration* broker = context.image.cluster.Broker(comparison.best.front());
-  const LeaderlessLog* log = broker == nullptr ? nullptr : context.log_reports.Find(*broker, partition);
-  if (log != nullptr && log->log_end_offset >= 0)
-    CompareFormerReplicas(context, partition, {{broker->id, *log}}, comparison);
-  return comparison;
-}
-
 std::string BrokersText(const Replicas& brokers, std::string_view conjunction) {
   return fmt::format("broker {}", fmt::join(ToIds(Sorted(brokers)), fmt::format(" {} broker ", conjunction)));
 }
@@ -105,11 +63,10 @@ std::string ReasonForWaiting(const DecisionContext& context, const PartitionView
   Replicas complete = state.isr.empty() ? state.elr : state.isr;
   if (NeedsUncleanRecovery(state)) {
     const LogComparison comparison = CompareLogs(context, partition);
-    const Replicas& awaited = comparison.awaited.empty() ? comparison.unheard : comparison.awaited;
-    if (!awaited.empty()) {
+    if (!comparison.awaited.empty()) {
       return fmt::format(
           "No replica is known to be complete, so the controller is waiting to compare the log on {}.",
-          BrokersText(awaited, "and"));
+          BrokersText(comparison.awaited, "and"));
     }
     complete = comparison.best;
   }
@@ -124,14 +81,7 @@ bool LogReports::Update(const MetadataImage& image, const kafka::BrokerHeartbeat
   std::erase_if(reports_, [&](const auto& entry) { return image.cluster.Broker(entry.first) == nullptr; });
   Report& report = reports_[NodeId(heartbeat.broker_id)];
   const bool first = report.broker_epoch != BrokerEpoch(heartbeat.broker_epoch);
-  const bool was_unheard =
-      std::any_of(image.cluster.brokers.begin(), image.cluster.brokers.end(), [&](const auto& entry) {
-        const Report* other = CurrentReport(entry.second);
-        return other != nullptr && !other->logs.empty() &&
-               report.metadata_offset < entry.second.epoch.value();
-      });
-  report = {BrokerEpoch(heartbeat.broker_epoch), heartbeat.leaderless_logs.has_value(),
-            heartbeat.current_metadata_offset};
+  report = {BrokerEpoch(heartbeat.broker_epoch), heartbeat.leaderless_logs.has_value()};
   if (!report.supported) return first;
   for (const LeaderlessLog& log : *heartbeat.leaderless_logs) {
     const PartitionIndex index(log.partition_index);
@@ -139,7 +89,7 @@ bool LogReports::Update(const MetadataImage& image, const kafka::BrokerHeartbeat
     const PartitionRegistration* partition = topic == nullptr ? nullptr : topic->Partition(index);
     if (partition != nullptr && partition->leader == kNoNode) report.logs[{log.topic_id, index}] = log;
   }
-  return was_unheard || !report.logs.empty();
+  return !report.logs.empty();
 }
 
 const LogReports::Report* LogReports::CurrentReport(const metadata::BrokerRegistration& broker) const {
@@ -162,11 +112,6 @@ bool LogReports::CannotReport(const metadata::BrokerRegistration& broker) const 
   return report != nullptr && !report->supported;
 }
 
-bool LogReports::HasApplied(const metadata::BrokerRegistration& broker, int64_t offset) const {
-  const Report* report = CurrentReport(broker);
-  return report != nullptr && report->metadata_offset >= offset;
-}
-
 bool NeedsUncleanRecovery(const PartitionRegistration& partition) {
   return metadata::HasNoCompleteReplica(partition);
 }
@@ -174,7 +119,7 @@ bool NeedsUncleanRecovery(const PartitionRegistration& partition) {
 LogComparison CompareLogs(const DecisionContext& context, const PartitionView& partition) {
   const PartitionRegistration& state = partition.state;
   DOHLE_CHECK(state.leader == kNoNode);
-  if (state.replicas.size() == 1) return CompareOnlyReplica(context, partition);
+  if (state.replicas.size() == 1) return {.best = state.replicas};
   LogComparison comparison;
   ReplicaLogs logs;
   Replicas incomparable, unloadable;
@@ -207,10 +152,7 @@ LogComparison CompareLogs(const DecisionContext& context, const PartitionView& p
     comparison.awaited.insert(comparison.awaited.end(), unloadable.begin(), unloadable.end());
   IgnoreContradictedBatches(partition, logs);
   RankLogs(logs, comparison);
-  if (incomparable.empty()) {
-    CompareFormerReplicas(context, partition, std::move(logs), comparison);
-    return comparison;
-  }
+  if (incomparable.empty()) return comparison;
 
   if (last_leader.size() != 1) {
     comparison.best.clear();

@@ -8,10 +8,6 @@
 //
 // Unlike KIP-966, the controller waits for all replicas and has no timeout. Any replica may hold the last intact
 // copy of a record, even one that had left the ISR.
-//
-// A broker also describes a log that a recent reassignment has taken from it. If that log is the most complete one, the
-// controller starts a reassignment that both adds and removes the former replica. The replica then takes part in the
-// comparison like any other, and leaves again when the others have copied its records.
 #pragma once
 
 #include <map>
@@ -38,14 +34,11 @@ class LogReports {
   const LeaderlessLog* Find(const metadata::BrokerRegistration& broker, const PartitionView& partition) const;
   // Returns true if the current process of `broker` sends heartbeats without reports, as Apache Kafka does.
   bool CannotReport(const metadata::BrokerRegistration& broker) const;
-  // Returns true if the current process of `broker` has applied the metadata record at `offset` before its last report.
-  bool HasApplied(const metadata::BrokerRegistration& broker, int64_t offset) const;
 
  private:
   struct Report {
     BrokerEpoch broker_epoch{-1};
     bool supported = false;
-    int64_t metadata_offset = -1;
     std::map<std::pair<TopicId, PartitionIndex>, LeaderlessLog> logs;
   };
   const Report* CurrentReport(const metadata::BrokerRegistration& broker) const;
@@ -66,12 +59,6 @@ struct LogComparison {
   Replicas behind;
   // The replicas whose logs are still unknown. An election may lose committed records unless this is empty.
   Replicas awaited;
-  // An active broker whose former replica is more complete than all current ones. It is then the only awaited one.
-  NodeId former = kNoNode;
-  // The other active brokers that may yet describe a former replica, because they have not learned that the replicas
-  // have restarted. An election waits for them, which ends at the latest when they are fenced. The list is
-  // empty if an in-sync replica has merely crashed, and has found its records again.
-  Replicas unheard;
 };
 
 // Compares the reported logs of `partition`, which must have no leader. The most complete log has the newest

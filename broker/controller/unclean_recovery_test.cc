@@ -59,43 +59,11 @@ TEST_P(UncleanRecoveryTest, WaitsForEveryReplicaAndNamesTheMissingOne) {
   EXPECT_TRUE(DescribeWaitingPartitions(cluster.Context()).empty());
 }
 
-TEST_P(UncleanRecoveryTest, AssignsAFormerReplicaAgainIfItHasTheLastCopy) {
-  cluster.AddBrokers({4});
-  Report(4, 0, 20);
-  for (const int broker : {1, 2}) Report(broker, -1, 0);
-  EXPECT_EQ(Leader(), -1);
-  EXPECT_EQ(cluster.Partition("orders").replicas, testing::Ids({1, 2, 3})) << "broker 3 may be complete";
-  Report(3, 0, 10);
-  EXPECT_EQ(Leader(), -1);
-  EXPECT_EQ(cluster.Partition("orders").replicas, testing::Ids({1, 2, 3, 4}));
-  EXPECT_EQ(cluster.Partition("orders").removing_replicas, testing::Ids({4}));
-  for (const int broker : {1, 2, 3}) Report(broker, -1, 0);
-  EXPECT_EQ(Leader(), -1) << "broker 4 may have deleted its log in the meantime";
-  Report(4, 0, 20);
-  EXPECT_EQ(Leader(), 4);
-}
-
-TEST_P(UncleanRecoveryTest, WaitsForTheOtherBrokersUntilTheyAreFenced) {
-  cluster.AddBrokers({4});
-  for (const int broker : {1, 2, 3}) Report(broker, -1, 0);
-  EXPECT_EQ(Leader(), -1) << "broker 4 may have a former replica";
-  cluster.SetFenced(4, true);
-  EXPECT_EQ(Leader(), 1);
-}
-
-TEST_P(UncleanRecoveryTest, IgnoresAFormerReplicaWhoseRecordsWereAllDeleted) {
-  cluster.AddBrokers({4});
-  for (const int broker : {1, 2, 3}) Report(broker, -1, 20, 20);
-  Report(4, 0, 20);
-  EXPECT_EQ(Leader(), 1);
-}
-
-TEST_P(UncleanRecoveryTest, IgnoresAFormerReplicaThatIsNotAheadOrIsFenced) {
+TEST_P(UncleanRecoveryTest, IgnoresTheBrokersOutsideTheAssignment) {
   cluster.AddBrokers({4, 5});
-  for (const int broker : {1, 2, 3, 4}) Report(broker, 0, 20);
-  Report(5, 0, 30);
-  cluster.SetFenced(5, true);
-  EXPECT_EQ(Leader(), 1);
+  Report(4, 0, 20);
+  for (const int broker : {1, 2, 3}) Report(broker, -1, 0);
+  EXPECT_EQ(Leader(), 1) << "neither the longer log of broker 4 nor the silence of broker 5 counts";
   EXPECT_EQ(cluster.Partition("orders").replicas, testing::Ids({1, 2, 3}));
 }
 

@@ -1,7 +1,7 @@
 dohle_library(broker_replica
   SRCS closing_logs.cc leaderless_logs.cc log_compactor.cc log_directories.cc log_maintenance.cc producer_shares.cc
        maintenance_scheduler.cc metadata_changes.cc move_scheduler.cc replica_set.cc unloadable_logs.cc
-       former_replicas.cc omitted_logs.cc
+       log_disposal.cc omitted_logs.cc
        fetcher/fetch_plan.cc fetcher/followed_partitions.cc fetcher/log_truncation.cc
        fetcher/replica_fetcher.cc fetcher/replica_fetchers.cc fetcher/replication_quota.cc
        isr/fetch_waiter.cc isr/replication.cc
@@ -20,7 +20,7 @@ dohle_library(broker_replica
 dohle_test(broker_replica_test
   SRCS closing_logs_test.cc log_compactor_test.cc log_directories_test.cc log_maintenance_test.cc
        metadata_changes_test.cc move_scheduler_test.cc replica_set_test.cc unloadable_logs_test.cc
-       former_replicas_test.cc omitted_logs_test.cc
+       log_disposal_test.cc omitted_logs_test.cc
        fetcher/fetch_plan_test.cc fetcher/followed_partitions_test.cc fetcher/log_truncation_test.cc
        fetcher/replica_fetchers_test.cc fetcher/replication_quota_test.cc fetcher/truncation_property_test.cc
        isr/fetch_waiter_test.cc isr/isr_scenario_test.cc isr/replication_property_test.cc

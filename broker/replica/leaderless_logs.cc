@@ -1,7 +1,5 @@
 #include "broker/replica/leaderless_logs.h"
 
-#include "broker/metadata/losses.h"
-
 namespace dohle::replica {
 namespace {
 
@@ -28,31 +26,20 @@ void DescribeLog(const storage::Log& log, LeaderlessLogs::Description& descripti
   description.previous_epoch = previous_epoch;
 }
 
-LeaderlessLogs::Description EmptyDescription(const AssignedPartition& partition) {
-  return {.topic_id = partition.topic->id,
-          .partition_index = partition.partition.value(),
-          .current_leader_epoch = partition.registration->leader_epoch.value()};
-}
-
-// The controller compares the only replica of a partition only with a former one, and only after an unclean shutdown.
-bool MayBeCompared(const metadata::MetadataImage& image, const metadata::PartitionRegistration& state) {
-  if (state.replicas.size() > 1) return state.leader == kNoNode;
-  return metadata::HasNoCompleteReplica(state) && image.cluster.brokers.size() > 1;
-}
-
 }  // namespace
 
-env::Task<void> LeaderlessLogs::Update(const metadata::MetadataUpdate& update,
+env::Task<void> LeaderlessLogs::Update(const metadata::MetadataImage& image,
                                        const std::vector<AssignedPartition>& changed) {
-  const metadata::MetadataImage& image = *update.after;
   size_t changes = std::erase_if(logs_, [&](const auto& entry) {
     const metadata::TopicImage* topic = image.topics.Find(entry.first.topic_id);
     const auto* partition = topic == nullptr ? nullptr : topic->Partition(entry.first.partition);
     return partition == nullptr || partition->leader_epoch.value() != entry.second.current_leader_epoch;
   });
   for (const AssignedPartition& each : changed) {
-    if (!MayBeCompared(image, *each.registration)) continue;
-    Description description = EmptyDescription(each);
+    if (each.registration->leader != kNoNode || each.registration->replicas.size() == 1) continue;
+    Description description{.topic_id = each.topic->id,
+                            .partition_index = each.partition.value(),
+                            .current_leader_epoch = each.registration->leader_epoch.value()};
     if (const std::shared_ptr<Partition> partition = partitions_.Find(each.topic->id, each.partition)) {
       LocalLog& local = partition->local_log();
       env::LaneGuard in_lane = co_await local.EnterLane();
@@ -65,11 +52,6 @@ env::Task<void> LeaderlessLogs::Update(const metadata::MetadataUpdate& update,
     logs_[{each.topic->id, each.partition}] = description;
     ++changes;
   }
-  auto describe_former = [&](const AssignedPartition& each, const storage::Log& log) {
-    DescribeLog(log, logs_[{each.topic->id, each.partition}] = EmptyDescription(each));
-    ++changes;
-  };
-  co_await former_.VisitLeaderless(update, describe_former);
   if (changes == 0) co_return;
   auto report = std::make_shared<std::vector<Description>>();
   for (const auto& [key, description] : logs_) report->push_back(description);

@@ -1,5 +1,5 @@
-// Describes this broker's current and former replicas of the partitions that have no leader. The heartbeats carry the
-// descriptions to the controller, which compares the logs if no replica is known to be complete (KIP-966).
+// Describes this broker's replicas of the partitions that have no leader. The heartbeats carry the descriptions to
+// the controller, which compares the logs if no replica is known to be complete (KIP-966).
 //
 // Only the metadata publisher calls Update(). Current() may be called from any thread.
 #pragma once
@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "broker/replica/fetcher/fetch_plan.h"
-#include "broker/replica/former_replicas.h"
 #include "broker/replica/unloadable_logs.h"
 #include "lib/base/atomic_shared_ptr.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
@@ -22,15 +21,13 @@ class LeaderlessLogs {
   using Report = std::shared_ptr<const std::vector<Description>>;
 
   // The arguments must outlive this object.
-  LeaderlessLogs(const PartitionRegistry& partitions, const UnloadableLogs& unloadable,
-                 FormerReplicas& former)
-      : partitions_(partitions), unloadable_(unloadable), former_(former) {}
+  LeaderlessLogs(const PartitionRegistry& partitions, const UnloadableLogs& unloadable)
+      : partitions_(partitions), unloadable_(unloadable) {}
 
-  // Describes the partitions in `changed` that have no leader, and forgets those that `update` shows as deleted or in
-  // a newer leader epoch. The partitions must already have their leadership from `update`, so that no fetch from an
+  // Describes the partitions in `changed` that have no leader, and forgets those that `image` shows as deleted or in
+  // a newer leader epoch. The partitions must already have their leadership from `image`, so that no fetch from an
   // earlier leader can still change their logs. The caller must not be in a lane.
-  env::Task<void> Update(const metadata::MetadataUpdate& update,
-                         const std::vector<AssignedPartition>& changed);
+  env::Task<void> Update(const metadata::MetadataImage& image, const std::vector<AssignedPartition>& changed);
   // Returns the descriptions, and never null. The pointer changes whenever they change. A replica in an offline log
   // directory is left out, so that the controller waits for its disk.
   Report Current() const { return current_.load(); }
@@ -38,7 +35,6 @@ class LeaderlessLogs {
  private:
   const PartitionRegistry& partitions_;
   const UnloadableLogs& unloadable_;
-  FormerReplicas& former_;
   std::map<TopicIdPartition, Description> logs_;
   AtomicSharedPtr<const std::vector<Description>> current_{
       std::make_shared<const std::vector<Description>>()};

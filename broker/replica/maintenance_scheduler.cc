@@ -47,8 +47,8 @@ void MaintenanceScheduler::Start(env::Executor& executor) {
   every(absl::Seconds(1), [this] { return replicas_.directories().WriteRequestedCheckpoints(); });
   every(absl::Seconds(1), [&logs] { return logs.FlushTails(); });
   every(absl::Seconds(1), [this] { return replicas_.directories().RemoveDueFiles(); });
-  every(absl::Seconds(1), [this] { return replicas_.former().RemoveDue(); });
-  start([this] { return replicas_.former().RemoveExpiredSetAside(); }, unless_urgent(absl::Minutes(10)),
+  every(absl::Seconds(1), [this] { return replicas_.disposal().RemoveDue(); });
+  start([this] { return replicas_.disposal().RemoveExpiredSetAside(); }, unless_urgent(absl::Minutes(10)),
         unless_urgent(absl::Minutes(10)));
   after(absl::Seconds(1), absl::Minutes(1), [this] { return replicas_.directories().MeasureSetAside(); });
   // An unused file is closed, and a new log without records gets its files, after one to two intervals.

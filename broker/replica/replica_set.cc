@@ -130,7 +130,7 @@ bool RemainingReplicasMayBeUnsynced(const metadata::MetadataUpdate& update, cons
 }
 
 // Sets the renamed log of a reassigned replica aside if its replacement is not known to be durable and intact, and returns true in
-// that case. Otherwise, that happens only if the broker crashes before the removal. Blocks.
+// that case. Otherwise, it only marks the log, so that the start after a crash sets it aside. Blocks.
 bool KeepReassignedLog(storage::Log& log, bool others_unsynced, bool may_predate_crash) {
   if (!storage::MarkSetAside(log.file_system(), log.directory()).ok()) return false;
   const bool unsynced = log.size_bytes() > 0 && others_unsynced;
@@ -176,7 +176,7 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   const uint64_t quota_version = follower_quota_.version();
   follower_quota_.Update(update);
   if (fetchers_ != nullptr && follower_quota_.version() != quota_version) co_await fetchers_->WakeAll();
-  former_.set_image(update.after);
+  disposal_.set_image(update.after);
   co_await RemovePartitions(update);
   co_await unloadable_.Remove(unloadable_.FindUnassigned(update), default_config_->file_delete_delay_ms);
   // The partitions that this broker leads were skipped until the metadata contained its registration, so all
@@ -185,7 +185,6 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   const std::vector<AssignedPartition> changed = ChangedPartitions(update, options_.node_id, all);
   if (own_registration_.begun())
     co_await unloadable_.Remove(unloadable_.FindReplaceable(changed), std::nullopt);
-  co_await ReinstateFormerReplicas(*update.after, changed);
   co_await CreateMissingLogs(update, changed);
   if (own_registration_.begun()) co_await omitted_.ForgetUnneededDirectories(*update.after);
   std::deque<metadata::PartitionRegistration> altered;
@@ -194,7 +193,7 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
                                 : changed;
   co_await SetKeyOrder(*update.after, changed);
   co_await SetLeadership(roles);
-  co_await leaderless_.Update(update, changed);
+  co_await leaderless_.Update(*update.after, changed);
   co_await ReportOfflineFollowers(update, options_.node_id, partitions_);
   co_await ApplyBrokerChanges(update);
   if (!first) co_await ApplyConfigChanges(update);
@@ -305,22 +304,6 @@ bool ReplicaSet::MayCreate(const MetadataUpdate& update, const AssignedPartition
   return false;
 }
 
-env::Task<void> ReplicaSet::ReinstateFormerReplicas(const metadata::MetadataImage& image,
-                                                    const std::vector<AssignedPartition>& changed) {
-  std::vector<std::shared_ptr<Partition>> reinstated;
-  for (const AssignedPartition& each : changed) {
-    if (partitions_.Find(each.topic->id, each.partition) != nullptr) continue;
-    FormerReplica former = co_await former_.Reinstate(each);
-    if (former.loaded.log == nullptr) continue;
-    former.loaded.log->set_config(ConfigOf(image, each.topic->name));
-    reinstated.push_back(MakePartition(std::move(former.loaded), former.high_watermark));
-  }
-  if (reinstated.empty()) co_return;
-  partitions_.Add(std::move(reinstated));
-  // The removal has dropped the checkpoints of these logs. The periodic checkpoint repeats a write that fails.
-  co_await directories_.TryWriteCheckpoints();
-}
-
 // Creates the missing logs in memory only, so that a topic with thousands of partitions is available
 // immediately. Each log gets its files with its first record or from LogMaintenance::CreateFiles().
 env::Task<void> ReplicaSet::CreateMissingLogs(const MetadataUpdate& update,
@@ -380,12 +363,10 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     for (const auto& partition : removed) changes.push_back({partition, kNoNode});
     co_await fetchers_->Follow(std::move(changes));
   }
-  std::vector<FormerReplica> released, kept;
-  std::map<const storage::Log*, bool> reassigned;  // The value is true if the other replicas may be unsynced.
+  std::vector<std::pair<const Partition*, std::unique_ptr<storage::Log>>> released;
   std::set<DirectoryId> directories;
   for (const auto& partition : removed) {
-    FormerReplica replica = co_await FormerReplicas::Release(*partition);
-    const storage::Log* log = replica.loaded.log.get();
+    std::unique_ptr<storage::Log> log = co_await partition->Release();
     // The future log is removed first, because the next start would promote a future log that has no current
     // log.
     co_await mover_.Abandon(*partition);
@@ -393,32 +374,34 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     DOHLE_CHECK(!partition->future_replica().active());
     if (log == nullptr) continue;
     directories.insert(partition->directory_id());
-    if (update.after->topics.Find(partition->topic_id()) != nullptr)
-      reassigned[log] = RemainingReplicasMayBeUnsynced(update, *partition);
-    released.push_back(std::move(replica));
+    released.emplace_back(partition.get(), std::move(log));
   }
   for (const DirectoryId& directory : directories)
     co_await directories_.DropCheckpointsOfRemovedLogs(directory);
   env::LaneGuard in_lane = co_await directories_.EnterLane();
+  std::vector<ReassignedLog> delayed;
   auto remove = [&] {
     const int64_t now_ms = env_.clock.WallTimeMs();
     const bool may_predate_crash = !own_registration_.begun() && FollowsCrash(directories_.registry());
     std::set<std::string> marked;
     std::set<std::string> parents;
-    for (FormerReplica& replica : released) {
-      storage::Log& log = *replica.loaded.log;
-      const bool may_be_needed = reassigned.contains(&log) && log.size_bytes() > 0;
+    for (const auto& [partition, owned] : released) {
+      storage::Log& log = *owned;
+      const bool reassigned = update.after->topics.Find(partition->topic_id()) != nullptr;
+      const bool may_be_needed = reassigned && log.size_bytes() > 0;
       auto path = directories_.registry().Remove(log);
       if (!path.ok()) {
         log::Error("replica", "Cannot remove {}: {}", log.directory(), Message(path.status()));
         continue;
       }
       if (may_be_needed) parents.insert(env::ParentPath(*path));
-      if (reassigned.contains(&log) && KeepReassignedLog(log, reassigned.at(&log), may_predate_crash))
+      if (reassigned &&
+          KeepReassignedLog(log, RemainingReplicasMayBeUnsynced(update, *partition), may_predate_crash))
         continue;
       if (may_be_needed) {
         marked.insert(*path);
-        kept.push_back(std::move(replica));
+        delayed.push_back({KeyOf(*partition), partition->directory_id(), std::move(*path),
+                           absl::Milliseconds(log.config().file_delete_delay_ms)});
       } else {
         directories_.RemoveLater(std::move(*path), now_ms + log.config().file_delete_delay_ms);
       }
@@ -430,7 +413,7 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
   };
   co_await OnIoThread(env_.blocking_pool, remove);
   in_lane.Leave();
-  for (FormerReplica& replica : kept) co_await former_.Add(std::move(replica));
+  for (ReassignedLog& log : delayed) co_await disposal_.RemoveLater(std::move(log));
 }
 
 env::Task<void> ReplicaSet::SetKeyOrder(const metadata::MetadataImage& image,

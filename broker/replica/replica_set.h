@@ -9,9 +9,9 @@
 #include "broker/metadata/own_registration.h"
 #include "broker/metadata/publisher.h"
 #include "broker/replica/fetcher/replica_fetchers.h"
-#include "broker/replica/former_replicas.h"
 #include "broker/replica/leaderless_logs.h"
 #include "broker/replica/log_compactor.h"
+#include "broker/replica/log_disposal.h"
 #include "broker/replica/log_maintenance.h"
 #include "broker/replica/move_scheduler.h"
 #include "broker/replica/omitted_logs.h"
@@ -87,7 +87,7 @@ class ReplicaSet : public metadata::MetadataPublisher {
   ReplicationQuota& follower_quota() { return follower_quota_; }
   LogDirectories& directories() { return directories_; }
   const LogDirectories& directories() const { return directories_; }
-  FormerReplicas& former() { return former_; }
+  LogDisposal& disposal() { return disposal_; }
   MoveScheduler& mover() { return mover_; }
   LogMaintenance& maintenance() { return maintenance_; }
   LogCompactor& compactor() { return compactor_; }
@@ -116,8 +116,6 @@ class ReplicaSet : public metadata::MetadataPublisher {
   // lane of `directories_`.
   bool MayCreate(const MetadataUpdate& update, const AssignedPartition& assigned);
   env::Task<void> RemovePartitions(const MetadataUpdate& update);
-  env::Task<void> ReinstateFormerReplicas(const metadata::MetadataImage& image,
-                                          const std::vector<AssignedPartition>& changed);
   env::Task<void> CreateMissingLogs(const MetadataUpdate& update,
                                     const std::vector<AssignedPartition>& changed);
   // Passes the barriers of `image` to the partitions that this broker leads. A new leader must know them before its
@@ -141,13 +139,13 @@ class ReplicaSet : public metadata::MetadataPublisher {
                           options_.cleaner_rate};
   ReplicationQuota leader_quota_{ReplicationQuota::Side::kLeader, options_.node_id};
   ReplicationQuota follower_quota_{ReplicationQuota::Side::kFollower, options_.node_id};
-  FormerReplicas former_{options_.node_id, env_, directories_, options_.replication};
+  LogDisposal disposal_{options_.node_id, env_, directories_, options_.replication};
   ReplicaFetchers* fetchers_ = nullptr;
   // Only Publish() changes the members below.
   metadata::OwnRegistration own_registration_{options_.node_id, options_.incarnation_id};
   UnloadableLogs unloadable_{options_.node_id, env_, directories_};
   OmittedLogs omitted_{options_.node_id, env_, directories_, partitions_};
-  LeaderlessLogs leaderless_{partitions_, unloadable_, former_};
+  LeaderlessLogs leaderless_{partitions_, unloadable_};
   // The configuration of topics without overrides. It is null until the first Publish().
   std::shared_ptr<const storage::LogConfig> default_config_;
 };

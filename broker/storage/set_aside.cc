@@ -184,7 +184,8 @@ void KeepDeletedLog(env::FileSystem& file_system, const std::string& path) {
   const std::string kept = path.substr(0, path.rfind('-')) + "-stray";
   const Status renamed = file_system.Rename(path, kept);
   if (renamed.ok()) {
-    log::Info("storage", "Keeping a reassigned replica in {}, in case its replacement is incomplete.", kept);
+    log::Warning("storage",
+                 "Keeping a reassigned replica in {}, because it may hold the last copy of records.", kept);
   } else {
     log::Error("storage", "Cannot set aside a replica that was reassigned: {}", Message(renamed));
   }

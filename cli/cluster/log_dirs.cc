@@ -11,7 +11,7 @@ namespace dohle::cli {
 namespace {
 
 Table DirectoryTable(const std::vector<BrokerDirectory>& directories) {
-  Table table{{"broker", "path", "state", "replicas", "size", "free", "capacity"}};
+  Table table{{"broker", "path", "state", "replicas", "size", "set_aside", "free", "capacity"}};
   for (const BrokerDirectory& directory : directories) {
     int64_t bytes = directory.set_aside_bytes;
     for (const StoredReplica& replica : directory.replicas) bytes += replica.bytes;
@@ -19,8 +19,9 @@ Table DirectoryTable(const std::vector<BrokerDirectory>& directories) {
     const std::string_view state = directory.cordoned ? "cordoned" : "online";
     table.rows.push_back({directory.broker, directory.path, online ? state : "offline",
                           online ? Cell(directory.replicas.size()) : Cell(),
-                          online ? Cell::Bytes(bytes) : Cell(), Cell::Bytes(directory.usable_bytes),
-                          Cell::Bytes(directory.total_bytes)});
+                          online ? Cell::Bytes(bytes) : Cell(),
+                          online ? Cell::Bytes(directory.set_aside_bytes) : Cell(),
+                          Cell::Bytes(directory.usable_bytes), Cell::Bytes(directory.total_bytes)});
   }
   return table;
 }

@@ -1,4 +1,4 @@
-"""Tests that a replica which has just moved away serves its records again if its successor loses them."""
+"""Tests that a replica which has just moved away is set aside if its successor loses the records."""
 
 import shutil
 
@@ -20,23 +20,26 @@ def _move_and_lose(ground):
     successor.forget()
     successor.start()
 
-    def has_returned():
-        state = ground.state.partitions("orders")[0]
-        return (state.leader, state.replicas) == (3, [3])
-
     eventually(lambda: "orders" in cluster.dohle("cluster", "losses", code=None), "the loss is reported")
-    eventually(has_returned, "the successor leads alone")
+    eventually(lambda: list(former.data.glob("orders-0.*-stray")), "the old log is set aside")
 
 
 def test_former_replica_has_the_last_copy(testbed):
-    """The records from before the move return, and librdkafka's idempotent producer continues."""
+    """The records from before the move are kept, and librdkafka's idempotent producer continues."""
     with Ground(testbed, "former", NODES) as ground:
         ground.cluster.create_topic("orders", 0, assignment={0: [2]})
         stream = ground.stream("librdkafka", "orders", 1)
         ground.progress("at first")
-        earlier = {(ack.offset, ack.value) for ack in stream.acks()}
+        earlier = [ack.value for ack in stream.acks()]
         _move_and_lose(ground)
         ground.progress("after the loss")
         equal([], stream.refused(), "the records whose sending failed")
         stream.drain()
-        equal(set(), earlier - set(ground.read_all("orders", 1)[0]), "the missing records")
+        kept = b"".join(path.read_bytes() for path in ground.nodes[2].data.glob("orders-0.*-stray/*.log"))
+        equal([], [value for value in earlier if value.encode() not in kept], "the missing records")
+
+        def brokers_with_copies():
+            rows = ground.cluster.dohle.json("cluster", "log-dirs")
+            return [row["broker"] for row in rows if row["set_aside"]]
+
+        eventually(lambda: brokers_with_copies() == [2], "the tool names the broker", 90)

@@ -5,7 +5,7 @@
 #include "broker/archive/chunk/object_check.h"
 #include "broker/archive/tiering/chunk_comparison.h"
 #include "broker/archive/tiering/partition_worker.h"
-#include "broker/replica/former_replicas.h"
+#include "broker/replica/log_disposal.h"
 #include "broker/storage/files/own_files.h"
 #include "lib/base/backoff.h"
 #include "lib/base/check.h"
@@ -79,7 +79,7 @@ env::Task<Status> CopyVerifier::Verify(const UnverifiedCopy& copy) {
   }
   if (!result.ok()) co_return result;
   if (keeps_segments) {
-    // FormerReplicas protects the directory from now on.
+    // LogDisposal protects the directory from now on.
     log::LimitedWarning("tiering",
                         "Keeping the records in {} that may not be uploaded, because their partition has no "
                         "leader or has lost records.",

@@ -6,7 +6,7 @@
 #include "broker/metadata/leader_recovery.h"
 #include "broker/metadata/losses.h"
 #include "broker/metadata/recovered_image.h"
-#include "broker/replica/former_replicas.h"
+#include "broker/replica/log_disposal.h"
 #include "broker/storage/set_aside.h"
 #include "lib/base/text_list.h"
 #include "lib/env/limited_log.h"

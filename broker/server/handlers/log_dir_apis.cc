@@ -214,8 +214,8 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
   for (DescribeLogDirsResponse::DescribeLogDirsResult& result : response.results) {
     if (!result.is_cordoned || !with_extensions) continue;
     result.unreported_losses = co_await losses.CountUnreported();
-    // The operator keeps the volumes while this count is positive, which also protects the former replicas.
-    result.unreported_losses += co_await replicas.former().CountLastCopies();
+    // The operator keeps the volumes while this count is positive, which also protects the possible last copies.
+    result.unreported_losses += co_await replicas.disposal().CountLastCopies();
     break;
   }
   co_return response;

@@ -16,12 +16,8 @@ bool IsAnotherBrokerShuttingDown(const metadata::MetadataImage& image, NodeId ow
 }
 
 env::Task<void> AwaitedHeartbeats::Publish(const metadata::MetadataUpdate& update) {
-  const bool registered = std::ranges::any_of(update.changes.brokers, [&](NodeId id) {
-    const metadata::BrokerRegistration* broker = update.after->cluster.Broker(id);
-    const auto* before = update.before == nullptr ? nullptr : update.before->cluster.Broker(id);
-    if (broker == nullptr) return false;
-    return id == own_id_ ? broker->fenced : before != nullptr && before->epoch != broker->epoch;
-  });
+  const metadata::BrokerRegistration* own = update.after->cluster.Broker(own_id_);
+  const bool registered = own != nullptr && own->fenced && update.changes.brokers.contains(own_id_);
   const bool leaderless = std::ranges::any_of(
       replica::ChangedPartitions(update, own_id_, update.changes.everything),
       [](const replica::AssignedPartition& each) { return each.registration->leader == kNoNode; });

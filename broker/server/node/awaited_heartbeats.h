@@ -1,12 +1,11 @@
 // Triggers an immediate heartbeat when the controller is waiting for the state of this broker
-// (KIP-631). This happens in four cases:
+// (KIP-631). This happens in three cases:
 //
 //  - Another broker is in controlled shutdown. It may only stop when all other brokers have applied the
 //    leader changes. With periodic heartbeats alone, each shutdown would take up to
 //    broker.heartbeat.interval.ms.
 //  - This broker has applied its own registration record. The controller can then unfence it.
 //  - A partition of this broker has no leader. The controller may have to compare its logs (KIP-966).
-//  - Another broker has restarted. Such a comparison also waits for the brokers that may have a former replica.
 //
 // The publisher's functions run on the executor of the metadata log.
 #pragma once

@@ -317,17 +317,6 @@ StatusOr<std::string> LogRegistry::Remove(Log& log, PartitionDirectoryKind kind)
   return path;
 }
 
-Status LogRegistry::Reinstate(const LoadedLog& removed) {
-  const LogDirectory* directory = FindDirectory(removed.directory_id);
-  DOHLE_CHECK(directory != nullptr);
-  if (directory->offline() || placement_.contains(removed.partition))
-    return FailedPreconditionError("its log directory is offline, or the partition has another log");
-  DOHLE_RETURN_IF_ERROR(
-      removed.log->RenameDirectory(env::JoinPath(directory->path(), ToString(removed.partition))));
-  Place(removed.partition, removed.directory_id);
-  return OkStatus();
-}
-
 StatusOr<std::string> LogRegistry::RemoveUnloaded(const LoadFailure& failure, PartitionDirectoryKind kind) {
   std::string path = RenamedPartitionDirectory(failure.path, failure.partition, kind, random_.NextUuid());
   DOHLE_RETURN_IF_ERROR(file_system_.Rename(failure.path, path));

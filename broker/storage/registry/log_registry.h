@@ -104,9 +104,6 @@ class LogRegistry {
   // progress can finish. Returns the new path. The caller should pass a "-delete" path to RemovePath() after
   // file.delete.delay.ms. If the rename fails, the log stays registered. The rename is not synced.
   StatusOr<std::string> Remove(Log& log, PartitionDirectoryKind kind = PartitionDirectoryKind::kDelete);
-  // Undoes Remove(). The next write of the checkpoints makes the rename durable. Returns kFailedPrecondition if the
-  // partition has another log or the directory is offline. After an error, the log keeps its name.
-  Status Reinstate(const LoadedLog& removed);
   // Does the same as Remove() for a log that could not be loaded. The caller must also call ForgetUnloaded()
   // before the checkpoints are written, so that the old entries are not applied to a new log of the same
   // name.

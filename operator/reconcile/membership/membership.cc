@@ -16,7 +16,6 @@
 #include "operator/reconcile/membership/stopped_nodes.h"
 #include "operator/reconcile/membership/volume_replacement_steps.h"
 #include "operator/reconcile/membership/zones.h"
-#include "operator/reconcile/plan/safety.h"
 #include "operator/reconcile/state/internal_topics.h"
 #include "operator/reconcile/volumes/deleted_claims.h"
 #include "operator/resources/names.h"
@@ -286,18 +285,17 @@ Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool l
   const bool deletes_claims = cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete;
   const bool verifies = deletes_claims && MayExist(member.copies) && topology != nullptr &&
                         (IsServing(*topology, id) || restarts);
-  const bool needed = verifies || (topology != nullptr && MayBeNeededForElection(*topology, id));
   switch (member.removal) {
     case Removal::kNone:
       return leaves ? Removal::kDraining : Removal::kNone;
     case Removal::kDraining:
       if (topology == nullptr) return Removal::kDraining;
-      if (leaves) return IsRemovable(*topology, id) && !needed ? Removal::kStopping : Removal::kDraining;
+      if (leaves) return IsRemovable(*topology, id) && !verifies ? Removal::kStopping : Removal::kDraining;
       return RejectsNewReplicas(*topology, id) ? Removal::kDraining : Removal::kNone;
     case Removal::kStopping:
       // Replicas may have been assigned before the controller learned of the cordon. They must move away
       // first.
-      if (!leaves || needed || (topology != nullptr && !StaysRemovable(*topology, id)))
+      if (!leaves || verifies || (topology != nullptr && !StaysRemovable(*topology, id)))
         return Removal::kDraining;
       // MustKeepClaims() decides only once, so it must not be misled by a single failed request.
       if (topology == nullptr || (deletes_claims && !topology->has_losses.has_value()))

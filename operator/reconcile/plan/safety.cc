@@ -370,9 +370,4 @@ void GrantWishes(const SafetyInput& input, PlannedSteps* steps) {
   }
 }
 
-bool MayBeNeededForElection(const Topology& topology, NodeId id) {
-  return IsServing(topology, id) && FindBroker(topology, id)->has_unreported_losses &&
-         CountLeaderless(topology) > 0;
-}
-
 }  // namespace dohle::reconcile

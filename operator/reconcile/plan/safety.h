@@ -24,10 +24,6 @@ inline constexpr char kCopiesNotVerified[] =
     "suspected loss of records (acknowledge the listed losses once you have saved their records), or has not "
     "reported that the object store has intact copies of its tiered records";
 
-// Returns true if the drained broker `id` must keep running, because the election for a partition without a leader may
-// need its former replica (see docs/durability.md).
-bool MayBeNeededForElection(const Topology& topology, NodeId id);
-
 struct JudgeScope {
   std::span<const NodeId> stopping;  // The nodes that stop at the same time.
   // If it is set, the other partitions are ignored.

@@ -131,7 +131,7 @@ UnverifiedCopies CopiesOf(const Member& recorded, const BrokerInfo* broker) {
   return drained ? kPossible : kUnknown;
 }
 
-// A drained broker that is down cannot report whether a partition without a leader needs its former replica.
+// A drained broker that is down cannot report whether it has the last copy of a partition without a leader.
 bool MayHideLastCopy(const api::ClusterSpec& spec, const Topology& topology, const Node& node) {
   return spec.storage.scale_down_policy == api::DeletionPolicy::kDelete && node.fenced && node.recorded &&
          node.recorded->removal == Removal::kDraining && ReplicasOn(topology, node.id) == 0 &&

@@ -11,7 +11,6 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/plan/planned_step.h"
-#include "operator/reconcile/plan/safety.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/status/cluster_observation.h"
 #include "operator/resources/names.h"
@@ -46,11 +45,6 @@ std::optional<Operation> RemovalOperation(const ClusterObservation& s) {
     const bool verifies = std::ranges::any_of(s.plan.steps, [](const PlannedStep& step) {
       return step.description.action == "DeleteClaim" && step.blocked() && !step.background();
     });
-    const auto is_needed = [&](int32_t id) { return MayBeNeededForElection(s.topology, NodeId(id)); };
-    if (replicas == 0 && std::ranges::any_of(s.membership.leaving, is_needed))
-      return Operation{
-          kReasonDrainingBrokers,
-          "Keeping " + brokers + ", which may have the last copy of a partition without a leader"};
     if (replicas == 0 && verifies)
       return Operation{kReasonDrainingBrokers, "Waiting until no last copy of records remains on " + brokers};
     if (replicas == 0) return Operation{kReasonDrainingBrokers, "Stopping and unregistering " + brokers};

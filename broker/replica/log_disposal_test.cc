@@ -1,4 +1,4 @@
-#include "broker/replica/former_replicas.h"
+#include "broker/replica/log_disposal.h"
 
 #include <gmock/gmock.h>
 
@@ -13,7 +13,7 @@ namespace dohle::replica {
 namespace {
 
 // In each test, a replica with three records has just moved to another broker.
-class FormerReplicasTest : public ReplicaSetTest {
+class LogDisposalTest : public ReplicaSetTest {
  protected:
   void SetUp() override {
     Publish(true);
@@ -26,7 +26,7 @@ class FormerReplicasTest : public ReplicaSetTest {
     Publish();
   }
   std::vector<std::string> DirectoriesAfter(int seconds) {
-    Run(replicas_->former().RemoveDue(posix_.env().clock.Now() + absl::Seconds(seconds)));
+    Run(replicas_->disposal().RemoveDue(posix_.env().clock.Now() + absl::Seconds(seconds)));
     return Directories();
   }
   std::string PathOfLog() {
@@ -36,7 +36,7 @@ class FormerReplicasTest : public ReplicaSetTest {
     DOHLE_CHECK(log != entries.end());
     return env::JoinPath(Path(), log->name);
   }
-  int32_t CountLastCopies() { return Run(replicas_->former().CountLastCopies()); }
+  int32_t CountLastCopies() { return Run(replicas_->disposal().CountLastCopies()); }
   void FillDisk() {
     // A claim lowers the estimate of the free space without writing anything.
     LogDirectories& directories = replicas_->directories();
@@ -48,7 +48,7 @@ class FormerReplicasTest : public ReplicaSetTest {
   std::vector<std::string> DirectoriesAfterAWeek() {
     const std::string mark = env::JoinPath(PathOfLog(), storage::kSetAsideFile);
     std::filesystem::last_write_time(mark, std::filesystem::last_write_time(mark) - std::chrono::days(8));
-    Run(replicas_->former().RemoveExpiredSetAside());
+    Run(replicas_->disposal().RemoveExpiredSetAside());
     return Directories();
   }
   void Restart() {
@@ -73,36 +73,29 @@ class FormerReplicasTest : public ReplicaSetTest {
   }
 };
 
-TEST_F(FormerReplicasTest, TheDelayBeginsAgainWhileThePartitionHasNoLeader) {
-  Reassign({kTwo}, kNoNode);
-  EXPECT_THAT(DirectoriesAfter(1000), ::testing::ElementsAre("t-0-delete"));
-  Reassign({kTwo}, kTwo);
-  EXPECT_THAT(DirectoriesAfter(1001), ::testing::ElementsAre("t-0-delete"));
-  EXPECT_THAT(DirectoriesAfter(1061), ::testing::IsEmpty());
+TEST_F(LogDisposalTest, TheLogIsRemovedAfterItsDelay) {
+  EXPECT_THAT(DirectoriesAfter(30), ::testing::ElementsAre("t-0-delete"));
+  EXPECT_THAT(DirectoriesAfter(61), ::testing::IsEmpty());
 }
 
-TEST_F(FormerReplicasTest, TheLogIsDescribedAndServesAgain) {
+TEST_F(LogDisposalTest, TheLogIsSetAsideIfThePartitionHasNoLeader) {
+  Reassign({kTwo}, kNoNode);
   EXPECT_TRUE(replicas_->leaderless_logs()->empty());
-  Reassign({kTwo}, kNoNode);
-  EXPECT_EQ(replicas_->leaderless_logs()->at(0).log_end_offset, 3);
-  Reassign({kTwo, kSelf}, kNoNode);
-  Reassign({kTwo, kSelf}, kSelf);
-  Append(0);
-  EXPECT_THAT(DirectoriesAfter(1000), ::testing::ElementsAre("t-0"));
-  Stop();
-  Start();
-  Assign(0, {kTwo, kSelf}, kNoNode);
-  Publish(true);
-  EXPECT_EQ(replicas_->leaderless_logs()->at(0).log_end_offset, 6);
+  EXPECT_EQ(CountLastCopies(), 1);
+  EXPECT_THAT(DirectoriesAfter(1), ::testing::ElementsAre("t-0-stray"));
+  EXPECT_EQ(CountLastCopies(), 1);
+  Reassign({kTwo}, kTwo);
+  EXPECT_THAT(DirectoriesAfter(1000), ::testing::ElementsAre("t-0-stray"));
+  EXPECT_EQ(CountLastCopies(), 0);
 }
 
-TEST_F(FormerReplicasTest, ACleanRestartSetsTheLogAsideWhileThePartitionHasNoLeader) {
+TEST_F(LogDisposalTest, ACleanRestartSetsTheLogAsideWhileThePartitionHasNoLeader) {
   Reassign({kTwo}, kNoNode);
   Restart();
   EXPECT_THAT(Directories(), ::testing::ElementsAre("t-0-stray"));
 }
 
-TEST_F(FormerReplicasTest, ALogWithADamagedTopicIdSurvivesARestart) {
+TEST_F(LogDisposalTest, ALogWithADamagedTopicIdSurvivesARestart) {
   ASSERT_TRUE(log_file_system_
                   .WriteFileAtomically(env::JoinPath(PathOfLog(), storage::kPartitionMetadataFile),
                                        storage::EncodePartitionMetadata(TopicId(4, 4)))
@@ -113,26 +106,26 @@ TEST_F(FormerReplicasTest, ALogWithADamagedTopicIdSurvivesARestart) {
   EXPECT_EQ(CountLastCopies(), 1);
 }
 
-TEST_F(FormerReplicasTest, ALogWithoutATopicIdSurvivesARestartAndAFullDiskUntilThereIsALeader) {
+TEST_F(LogDisposalTest, ALogWithoutATopicIdSurvivesARestartAndAFullDiskUntilThereIsALeader) {
   ASSERT_TRUE(log_file_system_.Remove(env::JoinPath(PathOfLog(), storage::kPartitionMetadataFile)).ok());
   Reassign({kTwo}, kNoNode);
   Restart();
   EXPECT_EQ(CountLastCopies(), 1);
   FillDisk();
-  Run(replicas_->former().RemoveExpiredSetAside());
+  Run(replicas_->disposal().RemoveExpiredSetAside());
   EXPECT_THAT(Directories(), ::testing::ElementsAre("t-0-stray"));
   Reassign({kTwo}, kTwo);
-  Run(replicas_->former().RemoveExpiredSetAside());
+  Run(replicas_->disposal().RemoveExpiredSetAside());
   EXPECT_THAT(Directories(), ::testing::IsEmpty());
 }
 
-TEST_F(FormerReplicasTest, AReplicaThatMovesBackIsCopiedFromItsLeader) {
-  Reassign({kTwo, kSelf}, kTwo);
+TEST_F(LogDisposalTest, AReplicaThatMovesBackStartsEmpty) {
   Reassign({kTwo, kSelf}, kNoNode);
   EXPECT_EQ(replicas_->leaderless_logs()->at(0).log_end_offset, 0);
+  EXPECT_THAT(DirectoriesAfter(61), ::testing::Contains("t-0-stray"));
 }
 
-TEST_F(FormerReplicasTest, TheLogIsSetAsideIfAnElectionHasLostRecordsWithoutIt) {
+TEST_F(LogDisposalTest, TheLogIsSetAsideIfAnElectionHasLostRecordsWithoutIt) {
   EXPECT_EQ(CountLastCopies(), 0);
   ListLoss();
   EXPECT_EQ(CountLastCopies(), 1);
@@ -140,13 +133,13 @@ TEST_F(FormerReplicasTest, TheLogIsSetAsideIfAnElectionHasLostRecordsWithoutIt) 
   EXPECT_EQ(CountLastCopies(), 1);
 }
 
-TEST_F(FormerReplicasTest, ALossThatIsOnlyCountedMayBelongToAnyPartition) {
+TEST_F(LogDisposalTest, ALossThatIsOnlyCountedMayBelongToAnyPartition) {
   Store({.cause = kafka::LossCause::kNotListed, .time_ms = posix_.env().clock.WallTimeMs(), .count = 1});
   EXPECT_THAT(DirectoriesAfter(61), ::testing::ElementsAre("t-0-stray"));
   EXPECT_EQ(CountLastCopies(), 1);
 }
 
-TEST_F(FormerReplicasTest, AFullDiskKeepsTheLogUntilTheLossIsAcknowledged) {
+TEST_F(LogDisposalTest, AFullDiskKeepsTheLogUntilTheLossIsAcknowledged) {
   ListLoss();
   FillDisk();
   ASSERT_THAT(DirectoriesAfter(0), ::testing::ElementsAre("t-0-stray"));
@@ -155,14 +148,14 @@ TEST_F(FormerReplicasTest, AFullDiskKeepsTheLogUntilTheLossIsAcknowledged) {
   EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::IsEmpty());
 }
 
-TEST_F(FormerReplicasTest, TheLogDoesNotExpireBecauseTheReplicaHasMovedBack) {
+TEST_F(LogDisposalTest, TheLogDoesNotExpireBecauseTheReplicaHasMovedBack) {
   ListLoss();
   ASSERT_THAT(DirectoriesAfter(61), ::testing::ElementsAre("t-0-stray"));
   Reassign({kTwo, kSelf}, kTwo);
   EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::Contains("t-0-stray"));
 }
 
-TEST_F(FormerReplicasTest, TheLogDoesNotExpireWhileTheMetadataMayBeOutdated) {
+TEST_F(LogDisposalTest, TheLogDoesNotExpireWhileTheMetadataMayBeOutdated) {
   Reassign({kTwo}, kNoNode);
   bool outdated = true;
   ReplicationContext context;
@@ -174,32 +167,24 @@ TEST_F(FormerReplicasTest, TheLogDoesNotExpireWhileTheMetadataMayBeOutdated) {
   Reassign({kTwo}, kTwo);
   EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::ElementsAre("t-0-stray"));
   outdated = false;
-  Run(replicas_->former().RemoveExpiredSetAside());
+  Run(replicas_->disposal().RemoveExpiredSetAside());
   EXPECT_THAT(Directories(), ::testing::IsEmpty());
   replication_ = nullptr;
   Restart();
 }
 
-TEST_F(FormerReplicasTest, TheLogIsSetAsideEvenIfItHasNoMark) {
+TEST_F(LogDisposalTest, TheLogIsSetAsideEvenIfItHasNoMark) {
   ASSERT_TRUE(log_file_system_.Remove(env::JoinPath(PathOfLog(), storage::kSetAsideFile)).ok());
   ListLoss();
   EXPECT_THAT(DirectoriesAfter(61), ::testing::ElementsAre("t-0-stray"));
 }
 
-TEST_F(FormerReplicasTest, TheTopicIdIdentifiesALogWhoseNameIsShortened) {
+TEST_F(LogDisposalTest, TheTopicIdIdentifiesALogWhoseNameIsShortened) {
   Reassign({kTwo}, kNoNode);
   const std::string path = PathOfLog();
   const std::string renamed = Path() + "/short" + path.substr(path.rfind("-0."));
   ASSERT_TRUE(log_file_system_.Rename(path, renamed).ok());
   EXPECT_TRUE(MayBeLastCopy(log_file_system_, *image_, renamed));
-}
-
-TEST_F(FormerReplicasTest, AFullDiskEndsTheDelayOnlyIfThePartitionHasALeader) {
-  Reassign({kTwo}, kNoNode);
-  FillDisk();
-  EXPECT_THAT(DirectoriesAfter(0), ::testing::ElementsAre("t-0-delete"));
-  Reassign({kTwo}, kTwo);
-  EXPECT_THAT(DirectoriesAfter(0), ::testing::IsEmpty());
 }
 
 }  // namespace
