@@ -6,7 +6,6 @@
 #include "broker/replica/closing_logs.h"
 #include "broker/storage/files/partition_directory.h"
 #include "broker/storage/registry/disk_diagnosis.h"
-#include "broker/storage/set_aside.h"
 #include "broker/storage/set_aside_content.h"
 #include "broker/storage/tiered/tier_state.h"
 #include "broker/storage/unverified_copy.h"
@@ -251,33 +250,6 @@ env::Task<void> LogDirectories::RemoveDueFiles() {
   constexpr int64_t kRetryDelayMs = 2 * kEarlyRemovalMs;
   const env::LaneGuard in_lane_again = co_await lane_.Enter();
   for (std::string& path : due) removals_.emplace(env_.clock.WallTimeMs() + kRetryDelayMs, std::move(path));
-}
-
-env::Task<void> LogDirectories::RemoveExpiredSetAside(IsNeeded is_needed) {
-  std::vector<std::pair<std::string, bool>> paths;  // The flag is true if the directory is almost full.
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  for (const auto& directory : logs_.directories()) {
-    if (!directory->offline()) paths.emplace_back(directory->path(), reserve(directory->id()).low());
-  }
-  in_lane.Leave();
-  const auto topic_retention_ms = [this](const TopicPartition& name) -> int64_t {
-    const std::shared_ptr<Partition> partition = partitions_.Find(name.topic, name.partition);
-    if (partition == nullptr) return 0;
-    return partition->config()->cleanup_delete ? partition->config()->retention_ms : -1;
-  };
-  auto remove = [&] {
-    for (const auto& [path, low] : paths) {
-      const auto retention_ms = [&](const TopicPartition& name) {
-        return low ? topic_retention_ms(name) : -1;
-      };
-      const auto stays = [&](const std::string& expired) { return is_needed(expired, low); };
-      const Status removed = storage::RemoveExpiredSetAside(env_.file_system, path, env_.clock.WallTimeMs(),
-                                                            low, retention_ms, stays);
-      if (!removed.ok())
-        log::Error("replica", "Cannot remove old stray logs from {}: {}", path, Message(removed));
-    }
-  };
-  co_await OnIoThread(env_.blocking_pool, remove);
 }
 
 void LogDirectories::PublishOffline() {

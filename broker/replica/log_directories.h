@@ -9,7 +9,6 @@
 #include <map>
 #include <string>
 
-#include "absl/functional/function_ref.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "lib/base/atomic_shared_ptr.h"
 #include "lib/env/env.h"
@@ -93,11 +92,6 @@ class LogDirectories : public StorageListener {
   // Removes the files and directories whose deletion delay has elapsed. While space is low, the delay
   // is a minute shorter.
   env::Task<void> RemoveDueFiles();
-  // Removes the records that have been set aside for long enough (see storage/set_aside.h). While space is
-  // low, the retention.ms and the deletion of their topic also apply to them.
-  // It calls `is_needed` on an I/O thread before each removal, and keeps the directory if the result is true.
-  using IsNeeded = absl::FunctionRef<bool(const std::string& path, bool space_is_low)>;
-  env::Task<void> RemoveExpiredSetAside(IsNeeded is_needed);
   // Measures the stray directories for Describe(). It lists all online directories.
   env::Task<void> MeasureSetAside();
   // Measures the free space of the online directories. It must be called about once a second.

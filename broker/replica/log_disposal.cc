@@ -8,6 +8,7 @@
 #include "broker/storage/files/own_files.h"
 #include "broker/storage/files/partition_directory.h"
 #include "broker/storage/set_aside.h"
+#include "broker/storage/unverified_copy.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::replica {
@@ -39,14 +40,6 @@ bool MayLackRecords(const metadata::MetadataImage& image, const TopicIdPartition
          std::ranges::any_of(metadata::LossesOf(image, TopicId(), PartitionIndex(-1)), may_count_it) ||
          !std::ranges::all_of(metadata::LossesOf(image, key.topic_id, key.partition),
                               &kafka::Loss::acknowledged);
-}
-
-void WarnAboutFullDisk(const std::string& path) {
-  log::LimitedWarning(
-      "replica",
-      "Keeping {} on an almost full disk, because it may be a last copy. Enlarge the volume, or "
-      "save its records and then acknowledge the partition's losses once it has a leader.",
-      path);
 }
 
 // Returns true if the set-aside directory `path` may hold the log of a former replica. KeepDeletedLog() gives such a log
@@ -87,6 +80,13 @@ bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& 
   return key && MayLackRecords(image, *key);
 }
 
+bool MayRemoveSetAside(const SetAsideFacts& facts) {
+  if (!facts.age_ms || !facts.settled || facts.may_be_last_copy || facts.metadata_may_be_outdated)
+    return false;
+  if (*facts.age_ms >= storage::kSetAsideRetentionMs) return true;
+  return facts.space_is_low && facts.topic_retention_ms >= 0 && *facts.age_ms >= facts.topic_retention_ms;
+}
+
 env::Task<void> LogDisposal::RemoveLater(ReassignedLog log) {
   DOHLE_CHECK(log.path.ends_with("-delete") && image_.load() != nullptr);
   const env::LaneGuard in_lane = co_await lane_.Enter();
@@ -102,11 +102,12 @@ env::Task<void> LogDisposal::RemoveDue(env::MonotonicTime now) {
   for (Pending& pending : std::exchange(pending_, {})) {
     if (outdated) pending.since = now;
     const bool space_is_low = directories_.reserve(pending.log.directory_id).low();
+    const absl::Duration delay = space_is_low ? kMinDelay : std::max(pending.log.delay, kMinDelay);
     // The end of the delay would be too late for this check. An only replica that has lost its disk leads again
     // before it reports the loss.
     if (MayLackRecords(*image, pending.log.partition)) {
       kept.push_back(std::move(pending.log.path));
-    } else if (space_is_low || now - pending.since >= std::max(pending.log.delay, kMinDelay)) {
+    } else if (now - pending.since >= delay) {
       due.push_back(std::move(pending.log.path));
     } else {
       waiting.push_back(std::move(pending));
@@ -128,23 +129,60 @@ env::Task<void> LogDisposal::RemoveDue(env::MonotonicTime now) {
   if (!due.empty()) co_await OnIoThread(env_.blocking_pool, remove);
 }
 
-env::Task<void> LogDisposal::RemoveExpiredSetAside() {
+SetAsideFacts LogDisposal::Examine(const std::string& path, bool space_is_low, int64_t now_ms) const {
+  env::FileSystem& files = env_.file_system;
+  SetAsideFacts facts{.settled = files.Exists(env::JoinPath(path, storage::kSettledFile)),
+                      .metadata_may_be_outdated = MetadataMayBeOutdated(),
+                      .space_is_low = space_is_low};
+  const StatusOr<int64_t> marked_ms = files.ModifiedTimeMs(env::JoinPath(path, storage::kSetAsideFile));
+  if (marked_ms.ok()) facts.age_ms = now_ms - *marked_ms;
   const metadata::ImagePtr image = image_.load();
-  if (image == nullptr) co_return;
-  const bool outdated = MetadataMayBeOutdated();
-  std::string kept_on_full_disk;
-  const auto is_needed = [&](const std::string& path, bool space_is_low) {
-    if (outdated && !space_is_low) return true;
-    const std::optional<TopicIdPartition> key = Identify(env_.file_system, *image, path);
-    if (!key || !MayLackRecords(*image, *key)) return false;
-    if (!space_is_low) return true;
-    // A current replica may need the space before it can lead.
-    if (image->topics.Find(key->topic_id)->Partition(key->partition)->HasReplica(node_id_)) return false;
-    kept_on_full_disk = path;
-    return true;
+  const std::optional<TopicIdPartition> key = Identify(files, *image, path);
+  facts.may_be_last_copy = key && MayLackRecords(*image, *key);
+  facts.topic_retention_ms = 0;
+  if (key) {
+    const auto config = config_of_(*image, image->topics.Find(key->topic_id)->name);
+    facts.topic_retention_ms = config->cleanup_delete ? config->retention_ms : -1;
+  }
+  return facts;
+}
+
+Status LogDisposal::RemoveExpiredIn(const storage::LogDirectory& directory, int64_t now_ms) const {
+  DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries,
+                         env_.file_system.List(directory.path()));
+  const bool space_is_low = directories_.reserve(directory.id()).low();
+  for (const env::DirectoryEntry& entry : entries) {
+    const auto name = storage::ParsePartitionDirectoryName(entry.name);
+    if (!name || name->kind != storage::PartitionDirectoryKind::kStray) continue;
+    const std::string path = env::JoinPath(directory.path(), entry.name);
+    if (env_.file_system.Exists(env::JoinPath(path, storage::kUnverifiedFile))) continue;
+    const SetAsideFacts facts = Examine(path, space_is_low, now_ms);
+    if (MayRemoveSetAside(facts)) {
+      log::Info("replica", "Removing {}, whose records were set aside {} ms ago.", path, *facts.age_ms);
+      DOHLE_RETURN_IF_ERROR(storage::RemoveOwnFiles(env_.file_system, path));
+    } else if (facts.may_be_last_copy) {
+      log::LimitedWarning(
+          "replica",
+          "Keeping {}, because it may hold the last copy of records. Its partition has no leader or an "
+          "unacknowledged loss. Save the records before you acknowledge that loss.",
+          path);
+    }
+  }
+  return OkStatus();
+}
+
+env::Task<void> LogDisposal::RemoveExpiredSetAside(int64_t now_ms) {
+  if (image_.load() == nullptr) co_return;
+  auto remove = [&] {
+    // The list of directories does not change after the start, so it needs no lane.
+    for (const auto& directory : directories_.registry().directories()) {
+      if (directories_.IsOffline(directory->id())) continue;
+      if (const Status removed = RemoveExpiredIn(*directory, now_ms); !removed.ok())
+        log::Error("replica", "Cannot remove old stray logs from {}: {}", directory->path(),
+                   Message(removed));
+    }
   };
-  co_await directories_.RemoveExpiredSetAside(is_needed);
-  if (!kept_on_full_disk.empty()) WarnAboutFullDisk(kept_on_full_disk);
+  co_await OnIoThread(env_.blocking_pool, remove);
 }
 
 env::Task<int32_t> LogDisposal::CountLastCopies() {

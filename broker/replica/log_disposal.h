@@ -6,6 +6,8 @@
 // caller must not be in a lane.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +26,22 @@ const metadata::TopicImage* FindTopicByDirectoryName(const metadata::MetadataIma
 bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& image,
                    const std::string& path);
 
+// The facts that decide whether a directory that was set aside may be removed. The defaults keep the directory.
+struct SetAsideFacts {
+  // The time since the directory got storage::kSetAsideFile. It is absent if the directory lacks that file.
+  std::optional<int64_t> age_ms = {};
+  bool settled = false;  // True if the directory holds no lost records, or their loss is acknowledged.
+  bool may_be_last_copy = true;  // The result of MayBeLastCopy().
+  bool metadata_may_be_outdated = true;
+  bool space_is_low = false;  // True if the disk of the directory is almost full.
+  // The time for which the topic keeps records. It is 0 if the topic was deleted, and negative if there is no limit.
+  int64_t topic_retention_ms = -1;
+};
+
+// Returns true if the directory is known to be dispensable, and has been kept for storage::kSetAsideRetentionMs. A full
+// disk is no evidence. It only shortens that time to the retention that the user has requested. The function is pure.
+bool MayRemoveSetAside(const SetAsideFacts& facts);
+
 // The log of a replica that was reassigned to other brokers.
 struct ReassignedLog {
   TopicIdPartition partition;
@@ -37,10 +55,14 @@ class LogDisposal {
   // A reassigned log stays at least long enough for the cluster to notice a failure of its successors.
   static constexpr absl::Duration kMinDelay = absl::Seconds(15);
 
-  // `node_id` is this broker. The references must outlive this object, and so must `replication`, which may be null.
-  LogDisposal(NodeId node_id, env::Env& env, LogDirectories& directories,
+  // Returns the log configuration of a topic. It must be thread-safe.
+  using ConfigOf = std::function<std::shared_ptr<const storage::LogConfig>(const metadata::MetadataImage&,
+                                                                           std::string_view topic)>;
+
+  // The references must outlive this object, and so must `replication`, which may be null.
+  LogDisposal(env::Env& env, LogDirectories& directories, ConfigOf config_of,
               const ReplicationContext* replication)
-      : node_id_(node_id), env_(env), directories_(directories), replication_(replication) {}
+      : env_(env), directories_(directories), config_of_(std::move(config_of)), replication_(replication) {}
 
   // Passes on the newest metadata.
   void set_image(metadata::ImagePtr image) { image_.store(std::move(image)); }
@@ -48,14 +70,14 @@ class LogDisposal {
   env::Task<void> RemoveLater(ReassignedLog log);
 
   // Sets aside the reassigned logs whose partitions have no leader or an unacknowledged loss, and removes the others
-  // if their delay has ended at `now`. The delay starts again while the metadata may be outdated. It ends at once if the
-  // log's disk is almost full. Call it about once a second.
+  // if their delay has ended at `now`. The delay starts again while the metadata may be outdated. It lasts only
+  // kMinDelay if the log's disk is almost full. Call it about once a second.
   env::Task<void> RemoveDue(env::MonotonicTime now);
   env::Task<void> RemoveDue() { return RemoveDue(env_.clock.Now()); }
-  // Calls LogDirectories::RemoveExpiredSetAside(), and spares every directory that may be a last copy, or all of them if
-  // the metadata may be outdated. On an almost full disk, it spares only the possible last copies of partitions that
-  // this broker does not host.
-  env::Task<void> RemoveExpiredSetAside();
+  // Removes the directories for which MayRemoveSetAside() is true at the wall time `now_ms`. It logs the paths of the
+  // possible last copies.
+  env::Task<void> RemoveExpiredSetAside(int64_t now_ms);
+  env::Task<void> RemoveExpiredSetAside() { return RemoveExpiredSetAside(env_.clock.WallTimeMs()); }
   // Returns the number of logs that may be a last copy, including those that were set aside (see MayBeLastCopy()). It
   // lists all log directories.
   env::Task<int32_t> CountLastCopies();
@@ -67,10 +89,13 @@ class LogDisposal {
   };
 
   bool MetadataMayBeOutdated() const { return replication_ != nullptr && replication_->may_be_outdated(); }
+  // These two methods block. `path` is a directory that was set aside.
+  SetAsideFacts Examine(const std::string& path, bool space_is_low, int64_t now_ms) const;
+  Status RemoveExpiredIn(const storage::LogDirectory& directory, int64_t now_ms) const;
 
-  const NodeId node_id_;
   env::Env& env_;
   LogDirectories& directories_;
+  const ConfigOf config_of_;
   const ReplicationContext* const replication_;
   AtomicSharedPtr<const metadata::MetadataImage> image_{nullptr};
   env::Lane lane_;  // The lane guards `pending_`.

@@ -2,8 +2,6 @@
 
 #include <gmock/gmock.h>
 
-#include <filesystem>
-
 #include "broker/replica/testing/test_replica_set.h"
 #include "broker/storage/set_aside.h"
 #include "lib/kafka/loss.h"
@@ -11,6 +9,35 @@
 
 namespace dohle::replica {
 namespace {
+
+TEST(MayRemoveSetAsideTest, NeitherTimeNorAFullDiskIsEvidence) {
+  constexpr int64_t kHour = 3'600'000, kWeek = storage::kSetAsideRetentionMs;
+  const struct {
+    const char* name;
+    SetAsideFacts facts;
+    bool removed;
+  } kCases[] = {
+      // clang-format off
+      //                                   age        settled last   outdated full   retention
+      {"a week old",                      {kWeek,     true,   false, false,   false, -1},        true},
+      {"almost a week old",               {kWeek - 1, true,   false, false,   false, 0},         false},
+      {"a clock that was set back",       {-kHour,    true,   false, false,   true,  0},         false},
+      {"no mark",                         {{},        true,   false, false,   true,  0},         false},
+      {"not settled",                     {kWeek,     false,  false, false,   false, -1},        false},
+      {"not settled on a full disk",      {kWeek,     false,  false, false,   true,  0},         false},
+      {"a last copy",                     {kWeek,     true,   true,  false,   false, -1},        false},
+      {"a last copy on a full disk",      {kWeek,     true,   true,  false,   true,  0},         false},
+      {"outdated metadata",               {kWeek,     true,   false, true,    false, -1},        false},
+      {"outdated metadata, full disk",    {kWeek,     true,   false, true,    true,  0},         false},
+      {"a full disk, no retention",       {kHour,     true,   false, false,   true,  -1},        false},
+      {"a full disk, within retention",   {kHour,     true,   false, false,   true,  kHour + 1}, false},
+      {"a full disk, beyond retention",   {kHour,     true,   false, false,   true,  kHour},     true},
+      {"a full disk, a longer retention", {kWeek,     true,   false, false,   true,  2 * kWeek}, true},
+      {"a full disk, a deleted topic",    {0,         true,   false, false,   true,  0},         true},
+      // clang-format on
+  };
+  for (const auto& [name, facts, removed] : kCases) EXPECT_EQ(MayRemoveSetAside(facts), removed) << name;
+}
 
 // In each test, a replica with three records has just moved to another broker.
 class LogDisposalTest : public ReplicaSetTest {
@@ -46,9 +73,8 @@ class LogDisposalTest : public ReplicaSetTest {
     ASSERT_TRUE(directories.ClaimSpace(kFirstDirectory, storage::SpaceUse::kCompaction, bytes).ok());
   }
   std::vector<std::string> DirectoriesAfterAWeek() {
-    const std::string mark = env::JoinPath(PathOfLog(), storage::kSetAsideFile);
-    std::filesystem::last_write_time(mark, std::filesystem::last_write_time(mark) - std::chrono::days(8));
-    Run(replicas_->disposal().RemoveExpiredSetAside());
+    Run(replicas_->disposal().RemoveExpiredSetAside(posix_.env().clock.WallTimeMs() +
+                                                    2 * storage::kSetAsideRetentionMs));
     return Directories();
   }
   void Restart() {
@@ -112,11 +138,9 @@ TEST_F(LogDisposalTest, ALogWithoutATopicIdSurvivesARestartAndAFullDiskUntilTher
   Restart();
   EXPECT_EQ(CountLastCopies(), 1);
   FillDisk();
-  Run(replicas_->disposal().RemoveExpiredSetAside());
-  EXPECT_THAT(Directories(), ::testing::ElementsAre("t-0-stray"));
+  EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::ElementsAre("t-0-stray"));
   Reassign({kTwo}, kTwo);
-  Run(replicas_->disposal().RemoveExpiredSetAside());
-  EXPECT_THAT(Directories(), ::testing::IsEmpty());
+  EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::IsEmpty());
 }
 
 TEST_F(LogDisposalTest, AReplicaThatMovesBackStartsEmpty) {
@@ -152,6 +176,7 @@ TEST_F(LogDisposalTest, TheLogDoesNotExpireBecauseTheReplicaHasMovedBack) {
   ListLoss();
   ASSERT_THAT(DirectoriesAfter(61), ::testing::ElementsAre("t-0-stray"));
   Reassign({kTwo, kSelf}, kTwo);
+  FillDisk();
   EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::Contains("t-0-stray"));
 }
 
@@ -164,11 +189,15 @@ TEST_F(LogDisposalTest, TheLogDoesNotExpireWhileTheMetadataMayBeOutdated) {
   context.clock = &posix_.env().clock;
   replication_ = &context;
   Restart();
+  Reassign({kSelf}, kSelf);
+  Append(0);
   Reassign({kTwo}, kTwo);
-  EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::ElementsAre("t-0-stray"));
+  FillDisk();
+  DirectoriesAfter(1000);
+  EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::UnorderedElementsAre("t-0-delete", "t-0-stray"));
   outdated = false;
-  Run(replicas_->disposal().RemoveExpiredSetAside());
-  EXPECT_THAT(Directories(), ::testing::IsEmpty());
+  DirectoriesAfter(2000);
+  EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::IsEmpty());
   replication_ = nullptr;
   Restart();
 }
@@ -185,6 +214,26 @@ TEST_F(LogDisposalTest, TheTopicIdIdentifiesALogWhoseNameIsShortened) {
   const std::string renamed = Path() + "/short" + path.substr(path.rfind("-0."));
   ASSERT_TRUE(log_file_system_.Rename(path, renamed).ok());
   EXPECT_TRUE(MayBeLastCopy(log_file_system_, *image_, renamed));
+}
+
+TEST_F(LogDisposalTest, AFullDiskStillWaitsUntilAFailureOfTheSuccessorsWouldBeKnown) {
+  FillDisk();
+  EXPECT_THAT(DirectoriesAfter(0), ::testing::ElementsAre("t-0-delete"));
+  EXPECT_THAT(DirectoriesAfter(16), ::testing::IsEmpty());
+}
+
+TEST_F(LogDisposalTest, AFullDiskRemovesARecentCopyOnlyAfterItsTopicWasDeleted) {
+  Reassign({kTwo}, kNoNode);
+  DirectoriesAfter(0);
+  Reassign({kTwo}, kTwo);
+  FillDisk();
+  const int64_t soon_ms = posix_.env().clock.WallTimeMs() + 1000;
+  Run(replicas_->disposal().RemoveExpiredSetAside(soon_ms));
+  EXPECT_THAT(Directories(), ::testing::ElementsAre("t-0-stray"));
+  Delete(kTopic, "t");
+  Publish();
+  Run(replicas_->disposal().RemoveExpiredSetAside(soon_ms));
+  EXPECT_THAT(Directories(), ::testing::IsEmpty());
 }
 
 }  // namespace

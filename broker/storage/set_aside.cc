@@ -202,26 +202,4 @@ Status SettleSetAside(env::FileSystem& file_system, const std::string& path) {
   return file_system.SyncDirectory(path);
 }
 
-Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms,
-                             bool space_is_low,
-                             absl::FunctionRef<int64_t(const TopicPartition&)> retention_ms,
-                             absl::FunctionRef<bool(const std::string&)> is_needed) {
-  DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(log_directory));
-  for (const env::DirectoryEntry& entry : entries) {
-    const std::optional<PartitionDirectoryName> name = ParsePartitionDirectoryName(entry.name);
-    if (!name || name->kind != PartitionDirectoryKind::kStray) continue;
-    const std::string path = env::JoinPath(log_directory, entry.name);
-    const StatusOr<int64_t> marked_ms = file_system.ModifiedTimeMs(env::JoinPath(path, kSetAsideFile));
-    const int64_t wanted_ms = retention_ms(name->partition);
-    const int64_t limit_ms = wanted_ms < 0 ? kSetAsideRetentionMs : std::min(wanted_ms, kSetAsideRetentionMs);
-    if (file_system.Exists(env::JoinPath(path, kUnverifiedFile))) continue;
-    if (!marked_ms.ok() || now_ms - *marked_ms < limit_ms) continue;
-    if (!space_is_low && !file_system.Exists(env::JoinPath(path, kSettledFile))) continue;
-    if (is_needed(path)) continue;
-    log::Info("storage", "Removing {}, whose records were set aside more than {} ms ago.", path, limit_ms);
-    DOHLE_RETURN_IF_ERROR(RemoveOwnFiles(file_system, path));
-  }
-  return OkStatus();
-}
-
 }  // namespace dohle::storage

@@ -70,13 +70,4 @@ bool KeepIfMarked(env::FileSystem& file_system, const std::string& path);
 // Durably records that the stray directory `path` holds no lost records, or that their loss is acknowledged.
 Status SettleSetAside(env::FileSystem& file_system, const std::string& path);
 
-// Removes the directories in `log_directory` that were marked long enough before the wall time `now_ms`. That time
-// is kSetAsideRetentionMs, or the result of `retention_ms` for the partition if that is lower and not negative.
-// Stray directories without a mark are kept, and so is an UnverifiedCopy. So are those that are not settled, unless `space_is_low` is true.
-// Finally, `is_needed` gets the path of each expired directory, and can keep it.
-Status RemoveExpiredSetAside(
-    env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms, bool space_is_low,
-    absl::FunctionRef<int64_t(const TopicPartition&)> retention_ms,
-    absl::FunctionRef<bool(const std::string&)> is_needed = [](const std::string&) { return false; });
-
 }  // namespace dohle::storage

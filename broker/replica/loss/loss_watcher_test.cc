@@ -55,12 +55,9 @@ class LossWatcherTest : public ReplicaSetTest {
   env::FileSystem& files() { return directory_.file_system(); }
   std::string SegmentPath() const { return Path() + "/t-0/00000000000000000000.log"; }
   // Returns whether a directory with records remains after its time has passed.
-  bool KeepsDirectory(bool space_is_low = false) {
+  bool KeepsDirectory() {
     const int64_t later_ms = posix_.env().clock.WallTimeMs() + 2 * storage::kSetAsideRetentionMs;
-    EXPECT_TRUE(
-        storage::RemoveExpiredSetAside(files(), Path(), later_ms, space_is_low, [](const TopicPartition&) {
-          return int64_t{-1};
-        }).ok());
+    Run(replicas_->disposal().RemoveExpiredSetAside(later_ms));
     return std::ranges::count(Directories(), "t-0-stray") > 0;
   }
   void CrashWithADamagedSecondBatch() {
@@ -179,11 +176,6 @@ TEST_F(LossWatcherTest, ACrashWithoutALossKeepsTheSequenceNumbers) {
   EXPECT_EQ(Produce(1), OkStatus());
 }
 
-TEST_F(LossWatcherTest, AFullDiskDoesNotWaitForTheAcknowledgement) {
-  CrashWithADamagedSecondBatch();
-  EXPECT_FALSE(KeepsDirectory(/*space_is_low=*/true));
-}
-
 TEST_F(LossWatcherTest, TheManifestRevealsAMissingLog) {
   Restart([&] { ASSERT_TRUE(files().RemoveRecursively(Path() + "/t-0").ok()); });
   EXPECT_EQ(Check(), "log-shortened 0 to 8;");
@@ -206,7 +198,7 @@ TEST_F(LossWatcherTest, TheLogOfATopicThatWasDeletedMeanwhileIsNoLoss) {
   Register(Uuid(1, 1));
   image_->cluster.brokers.FindMutable(kSelf)->epoch = BrokerEpoch(5);
   Restart([&] { Delete(kTopic, "t"); });
-  EXPECT_TRUE(KeepsDirectory(/*space_is_low=*/true)) << "the log has not been judged yet";
+  EXPECT_TRUE(KeepsDirectory()) << "the log has not been judged yet";
   EXPECT_GT(storage::MeasureStrayDirectories(files(), Path()), 0);
   EXPECT_EQ(Check(), "");
   EXPECT_FALSE(KeepsDirectory());
@@ -232,7 +224,7 @@ TEST_F(LossWatcherTest, ALogThatTheRecoveredMetadataLacksIsALoss) {
   kafka::Loss loss = losses_.front();
   Store(loss);
   EXPECT_EQ(Check(), "");
-  EXPECT_TRUE(KeepsDirectory(/*space_is_low=*/true));
+  EXPECT_TRUE(KeepsDirectory());
   loss.acknowledged_ms = 1;
   Store(loss);
   EXPECT_EQ(Check(), "");

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/replica/testing/test_lead.h"
-#include "broker/storage/set_aside.h"
+#include "broker/storage/set_aside_content.h"
 #include "broker/storage/tiered/remote_prefix.h"
 
 namespace dohle::replica {
@@ -45,7 +45,7 @@ class ReplicaFollowerTest : public LeadTest {
   }
 };
 
-TEST_F(ReplicaFollowerTest, SetsCommittedRecordsAsideForALimitedTime) {
+TEST_F(ReplicaFollowerTest, SetsCommittedRecordsAside) {
   auto follower = FollowerWithRecords(/*committed=*/true);
   const std::string all = Segments("t-0");
   for (const int64_t offset : {5, 1, 0}) {
@@ -53,22 +53,9 @@ TEST_F(ReplicaFollowerTest, SetsCommittedRecordsAsideForALimitedTime) {
     EXPECT_EQ(Run(follower->follower().Position()).fetch_offset, Offset(offset));
     EXPECT_EQ(Segments("t-0") + Segments("-stray"), all);
   }
-  env::FileSystem& files = node_.env().file_system;
-  const std::string unmarked = "/data-2/t-0." + std::string(32, 'a') + "-stray";
-  ASSERT_TRUE(files.CreateDirectories(unmarked).ok());
-  const int64_t expiry_ms = node_.env().clock.WallTimeMs() + storage::kSetAsideRetentionMs;
-  const auto unlimited = [](const TopicPartition&) { return int64_t{-1}; };
-  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms, false, unlimited).ok());
-  EXPECT_EQ(Segments("-stray"), all) << "the directories are not settled";
-  const auto directories = files.List("/data-2");
-  for (const env::DirectoryEntry& entry : *directories) {
-    if (entry.name.ends_with("-stray")) (void)storage::SettleSetAside(files, "/data-2/" + entry.name);
-  }
-  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms - 60'000, false, unlimited).ok());
-  EXPECT_EQ(Segments("-stray"), all);
-  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms, false, unlimited).ok());
-  EXPECT_EQ(Segments("-stray"), "");
-  EXPECT_TRUE(files.Exists(unmarked));
+  const auto unsettled = storage::ListUnsettledDirectories(node_.env().file_system, "/data-2");
+  ASSERT_EQ(unsettled->size(), 3u);
+  EXPECT_TRUE(std::ranges::all_of(*unsettled, &storage::StrayDirectory::marked));
 }
 
 TEST_F(ReplicaFollowerTest, SetsAsideRecordsAboveTheHighWatermarkOnlyAfterARestart) {

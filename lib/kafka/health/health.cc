@@ -131,7 +131,8 @@ class Assessor {
     }
     if (largest.first > 0) advice += fmt::format(" The largest topic on this broker is {}.", largest.second);
     return advice +
-           " A former replica keeps its space while its partition has no leader or an unacknowledged loss.";
+           " Records that were set aside keep their space while their partition has no leader or an "
+           "unacknowledged loss.";
   }
 
   void AddBroker(const Broker& broker) {
