@@ -2,13 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "absl/container/flat_hash_set.h"
 #include "broker/replica/closing_logs.h"
-#include "broker/storage/files/partition_directory.h"
 #include "broker/storage/registry/disk_diagnosis.h"
 #include "broker/storage/set_aside_content.h"
-#include "broker/storage/tiered/tier_state.h"
-#include "broker/storage/unverified_copy.h"
 #include "lib/base/log.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
@@ -143,49 +139,6 @@ env::Task<std::vector<DirectorySummary>> LogDirectories::Describe() {
   };
   co_await OnIoThread(env_.blocking_pool, describe);
   co_return summaries;
-}
-
-env::Task<int32_t> LogDirectories::CountUnverifiedCopies(const DirectorySummary& described) {
-  // A current replica counts too, because the operator replaces a volume without moving all of its replicas away.
-  int32_t copies = 0;
-  bool complete = true;
-  auto count_unusable = [&copies](storage::Log& log, Offset) {
-    const auto& listener = log.tier().listener;
-    const std::optional<bool> holds = listener == nullptr ? std::nullopt : listener->HoldsUnusableUpload();
-    copies += holds.value_or(false) ? 1 : 0;
-    return holds.has_value() ? OkStatus() : UnavailableError("the archive is not known yet");
-  };
-  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  for (const PartitionSummary& summary : described.partitions) {
-    if (slice.IsOver()) co_await slice.Pause();
-    const std::shared_ptr<Partition> partition =
-        partitions_.Find(summary.topic_id, summary.partition.partition);
-    if (partition == nullptr || !partition->config()->remote_storage_enable) continue;
-    const Status counted = co_await partition->WithLog(count_unusable, /*only_from_leader=*/false);
-    complete = complete && counted.ok();
-  }
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  auto count = [&]() -> int32_t {
-    const auto entries = env_.file_system.List(described.path);
-    if (!entries.ok()) return -1;
-    absl::flat_hash_set<TopicPartition> listed;
-    for (const PartitionSummary& partition : described.partitions) listed.insert(partition.partition);
-    for (const env::DirectoryEntry& entry : *entries) {
-      const auto name = storage::ParsePartitionDirectoryName(entry.name);
-      if (!name) continue;
-      if (name->kind == storage::PartitionDirectoryKind::kStray) {
-        const auto files = env_.file_system.List(env::JoinPath(described.path, entry.name));
-        if (!files.ok()) return -1;
-        for (const env::DirectoryEntry& file : *files)
-          copies += file.name == storage::kUnverifiedFile ? 1 : 0;
-      } else if (logs_.DirectoryOf(name->partition) && !listed.contains(name->partition) &&
-                 name->kind == storage::PartitionDirectoryKind::kCurrent) {
-        ++copies;  // The broker has stopped serving this replica, and may be about to set it aside.
-      }
-    }
-    return complete || copies > 0 ? copies : -1;
-  };
-  co_return co_await OnIoThread(env_.blocking_pool, count);
 }
 
 env::Task<Status> LogDirectories::WriteCheckpoints(std::optional<DirectoryId> only) {

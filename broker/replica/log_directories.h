@@ -72,10 +72,6 @@ class LogDirectories : public StorageListener {
   // there is no such directory, and kDataLoss if it is offline.
   env::Task<StatusOr<DirectoryId>> Find(std::string path);
   env::Task<std::vector<DirectorySummary>> Describe();
-  // Returns the number of logs in a directory that may have the last copy of tiered records, or -1 if that is unknown.
-  // These are former replicas (see storage/unverified_copy.h), and replicas with the records of an unusable object.
-  // `described` must outlive the task.
-  env::Task<int32_t> CountUnverifiedCopies(const DirectorySummary& described);
 
   // Writes the current recovery points, log start offsets, high watermarks and cleaner offsets to all log
   // directories, or only to the directory `only`. A failure does not affect the other directories. Returns

@@ -192,6 +192,20 @@ env::Task<int32_t> LogDisposal::CountLastCopies() {
   for (const Pending& pending : pending_) count += MayLackRecords(*image, pending.log.partition) ? 1 : 0;
   in_lane.Leave();
   if (image == nullptr) co_return count;
+  // A current replica counts too, because the operator replaces a volume without moving all of its replicas away.
+  auto count_unusable = [&count](storage::Log& log, Offset) {
+    if (!storage::HoldsUnusableUpload(log).value_or(true)) return OkStatus();
+    ++count;
+    log::LimitedWarning(
+        "replica",
+        "{} may hold the last copy of records, because one of their objects is unusable or the "
+        "catalog is not known yet. Check the object storage.",
+        log.directory());
+    return OkStatus();
+  };
+  const auto is_tiered = [](const Partition& partition) { return partition.config()->remote_storage_enable; };
+  for (const auto& partition : partitions_.Filter(is_tiered))
+    (co_await partition->WithLog(count_unusable, /*only_from_leader=*/false)).IgnoreError();
   auto count_set_aside = [&] {
     // The list of directories does not change after the start, so it needs no lane.
     for (const auto& directory : directories_.registry().directories()) {

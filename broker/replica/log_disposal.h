@@ -60,9 +60,13 @@ class LogDisposal {
                                                                            std::string_view topic)>;
 
   // The references must outlive this object, and so must `replication`, which may be null.
-  LogDisposal(env::Env& env, LogDirectories& directories, ConfigOf config_of,
-              const ReplicationContext* replication)
-      : env_(env), directories_(directories), config_of_(std::move(config_of)), replication_(replication) {}
+  LogDisposal(env::Env& env, LogDirectories& directories, const PartitionRegistry& partitions,
+              ConfigOf config_of, const ReplicationContext* replication)
+      : env_(env),
+        directories_(directories),
+        partitions_(partitions),
+        config_of_(std::move(config_of)),
+        replication_(replication) {}
 
   // Passes on the newest metadata.
   void set_image(metadata::ImagePtr image) { image_.store(std::move(image)); }
@@ -78,8 +82,8 @@ class LogDisposal {
   // possible last copies.
   env::Task<void> RemoveExpiredSetAside(int64_t now_ms);
   env::Task<void> RemoveExpiredSetAside() { return RemoveExpiredSetAside(env_.clock.WallTimeMs()); }
-  // Returns the number of logs that may be a last copy, including those that were set aside (see MayBeLastCopy()). It
-  // lists all log directories.
+  // Returns the number of logs that may be a last copy. These are the logs for which MayBeLastCopy() is true, and the
+  // current replicas that may have the records of an unusable object. It lists all log directories.
   env::Task<int32_t> CountLastCopies();
 
  private:
@@ -95,6 +99,7 @@ class LogDisposal {
 
   env::Env& env_;
   LogDirectories& directories_;
+  const PartitionRegistry& partitions_;
   const ConfigOf config_of_;
   const ReplicationContext* const replication_;
   AtomicSharedPtr<const metadata::MetadataImage> image_{nullptr};

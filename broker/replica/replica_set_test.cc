@@ -425,36 +425,5 @@ TEST_F(ReplicaSetTest, ATieredReplicaThatMovesKeepsItsSegmentsForTheirVerificati
   EXPECT_EQ(copies[0].segments.at(0).end_offset, Offset(3));
 }
 
-TEST_F(ReplicaSetTest, TheCopiesAreUnknownUntilATieredReplicaWasComparedWithItsArchive) {
-  config_.remote_storage_enable = config_.has_object_storage = true;
-  Stop();
-  Start();
-  Publish(true);
-  Assign(0, {kSelf}, kSelf);
-  Publish();
-  Append(0);
-  const DirectorySummary described = Run(replicas_->directories().Describe()).at(0);
-  EXPECT_EQ(Run(replicas_->directories().CountUnverifiedCopies(described)), -1);
-}
-
-TEST_F(ReplicaSetTest, CountsTheCopiesThatAreNotVerified) {
-  Publish(true);
-  Assign(0, {kSelf, kTwo}, kSelf);
-  Publish();
-  Append(0);
-  LogDirectories& directories = replicas_->directories();
-  DirectorySummary described = Run(directories.Describe()).at(0);
-  const std::string copy = Path() + "/t-1." + std::string(32, '0') + "-stray";
-  ASSERT_TRUE(directory_.file_system().CreateDirectories(copy).ok());
-  EXPECT_EQ(Run(directories.CountUnverifiedCopies(described)), 0);
-  const std::string mark = env::JoinPath(copy, storage::kUnverifiedFile);
-  ASSERT_TRUE(directory_.file_system().WriteFileAtomically(mark, "damaged").ok());
-  EXPECT_EQ(Run(directories.CountUnverifiedCopies(described)), 1);
-  described.partitions.clear();
-  EXPECT_EQ(Run(directories.CountUnverifiedCopies(described)), 2) << "a log that is being removed counts too";
-  described.path += "/missing";
-  EXPECT_EQ(Run(directories.CountUnverifiedCopies(described)), -1);
-}
-
 }  // namespace
 }  // namespace dohle::replica

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "broker/storage/files/own_files.h"
+#include "broker/storage/tiered/tier_state.h"
 #include "broker/storage/unverified_copy.h"
 #include "lib/base/log.h"
 
@@ -82,6 +83,12 @@ Status FillSetAside(Log& log, Offset from, const std::string& directory, std::ve
 }
 
 }  // namespace
+
+std::optional<bool> HoldsUnusableUpload(Log& log) {
+  if (!log.tiered() || log.size_bytes() == 0) return false;
+  const std::shared_ptr<UploadListener>& listener = log.tier().listener;
+  return listener == nullptr ? std::nullopt : listener->HoldsUnusableUpload();
+}
 
 Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
                            absl::FunctionRef<Status()> truncate) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -22,6 +23,11 @@ inline constexpr std::string_view kDivergenceFile = "dohle-divergence";
 // This file holds the first offset and the end offset of corrupt batches that a leader gives up.
 inline constexpr std::string_view kCorruptOffsetsFile = "dohle-corrupt-offsets";
 inline constexpr int64_t kSetAsideRetentionMs = int64_t{7} * 24 * 3600 * 1000;
+
+// Returns true if `log` has records whose object is unusable, so that it may be their last copy. Returns nothing if a
+// tiered log has not been compared with the catalog yet. The caller must be in the lane of the log. This function does
+// not block.
+std::optional<bool> HoldsUnusableUpload(Log& log);
 
 // Durably sets aside the batches of `log` from the one that contains `from` on, and then calls `truncate`, which must
 // remove them from the log. Whole segments are moved, so at most one segment needs additional space.

@@ -24,25 +24,13 @@ enum class Removal {
   kDone,
 };
 
-// States whether a broker's volumes hold former replicas of tiered topics whose objects it has not verified yet. They
-// may be the last copy of records. A stopped broker cannot report them, so its claims record its last report.
-// The evidence of a loss that a drained broker has yet to report counts as such a copy, even without object storage.
-enum class UnverifiedCopies {
-  kNotTiered,  // The Cluster has no object storage, or the node is a dedicated controller.
-  kUnknown,    // The broker does not report, and nothing suggests that it has copies.
-  kPossible,   // The last report named copies, or a drain may have made some since.
-  kOutdated,  // The last report named none, but the operator has not seen what happened to the replicas since.
-  kNone,
+// States whether a broker's volumes may hold the last copy of records, or the evidence of a loss that the broker has yet
+// to report. A stopped broker cannot report that, so its claims record its last report (kLastCopyAnnotation).
+enum class LastCopy {
+  kNeverReported,  // The claims have no such annotation.
+  kPossible,
+  kNone,  // The broker has withdrawn its report.
 };
-
-// Returns true if only an explicit request of the user may give up the copies.
-inline bool AreSuspected(UnverifiedCopies copies) {
-  return copies == UnverifiedCopies::kPossible || copies == UnverifiedCopies::kOutdated;
-}
-
-inline bool MayExist(UnverifiedCopies copies) {
-  return copies == UnverifiedCopies::kUnknown || AreSuspected(copies);
-}
 
 // The main role of a node, which follows from its ID.
 enum class Role {
@@ -72,11 +60,12 @@ struct Member {
   // even if `removal` is kNone, so that cancelling a removal overwrites the recorded stage with "none".
   // The claims of a node whose removal never started do not get the annotation.
   bool marked = false;
-  UnverifiedCopies copies = UnverifiedCopies::kNotTiered;
+  LastCopy last_copy = LastCopy::kNeverReported;
   // The node's value of the label spec.rack.topologyKey, or "" if it is unknown. The claims record it.
   std::string zone = {};
 
   Role role() const { return RoleOf(id); }
+  bool may_have_last_copy() const { return last_copy == LastCopy::kPossible; }
   friend bool operator==(const Member&, const Member&) = default;
 };
 

@@ -43,8 +43,8 @@ inline constexpr std::string_view kIsInitialVoterAnnotation = "dohle.dev/initial
 inline constexpr std::string_view kInternalTlsAnnotation = "dohle.dev/internal-tls";
 // On claims: the progress of the node's removal (see member.h).
 inline constexpr std::string_view kRemovalAnnotation = "dohle.dev/removal";
-// On the claims of a broker: "none" or "possible" (see UnverifiedCopies in member.h).
-inline constexpr std::string_view kUnverifiedCopiesAnnotation = "dohle.dev/unverified-copies";
+// On the claims of a broker: "none" or "possible" (see LastCopy in member.h).
+inline constexpr std::string_view kLastCopyAnnotation = "dohle.dev/last-copy";
 
 // On claims: the size from the spec that was last applied, and the size to which the claim has since grown
 // automatically (see reconcile/volumes).

@@ -65,10 +65,8 @@ Json ClaimAnnotations(const ClusterContext& subject, const Member& member) {
     annotations[std::string(kInternalTlsAnnotation)] = *recorded ? "true" : "false";
   if (member.removal != Removal::kNone || member.marked)
     annotations[std::string(kRemovalAnnotation)] = TextOf(member.removal);
-  if (member.copies == UnverifiedCopies::kNone || member.copies == UnverifiedCopies::kOutdated)
-    annotations[std::string(kUnverifiedCopiesAnnotation)] = "none";
-  if (member.copies == UnverifiedCopies::kPossible)
-    annotations[std::string(kUnverifiedCopiesAnnotation)] = "possible";
+  if (member.last_copy != LastCopy::kNeverReported)
+    annotations[std::string(kLastCopyAnnotation)] = member.may_have_last_copy() ? "possible" : "none";
   if (subject.spec.rack_topology_key && !member.zone.empty()) {
     annotations[std::string(kZoneAnnotation)] = member.zone;
     annotations[std::string(kZoneLabelAnnotation)] = *subject.spec.rack_topology_key;

@@ -185,10 +185,6 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
     }
     result.is_cordoned = IsCordoned(live_config.Current()->config, directory.path);
     if (with_extensions) result.set_aside_bytes = directory.set_aside_bytes;
-    // The count reads the whole directory, and it only matters for tiered records.
-    if (with_extensions &&
-        (result.is_cordoned || !live_config.Current()->config.dohle_object_storage_url.empty()))
-      result.unverified_copies = co_await replicas.directories().CountUnverifiedCopies(directory);
     std::map<std::string, DescribeLogDirsResponse::DescribeLogDirsTopic> topics;
     const auto add = [&](const TopicPartition& partition, uint64_t size_bytes, int64_t lag, bool future) {
       const int32_t index = partition.partition.value();

@@ -51,7 +51,6 @@ LogDirDescription DescribeLogDir(NodeId broker,
   dir.total_bytes = result.total_bytes;
   dir.usable_bytes = result.usable_bytes;
   dir.cordoned = result.is_cordoned;
-  dir.unverified_copies = result.unverified_copies;
   dir.unreported_losses = result.unreported_losses;
   dir.set_aside_bytes = result.set_aside_bytes;
   for (const auto& topic : result.topics) {

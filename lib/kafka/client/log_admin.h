@@ -35,10 +35,8 @@ struct LogDirDescription {
   // The replicas in this directory, excluding future replicas that are still being moved into it.
   std::vector<ReplicaSize> replicas;
   std::vector<ReplicaSize> future_replicas = {};
-  // The number of logs that may have the last copy of tiered records, or -1 if it is unknown. Only Dohle
-  // reports it, and only with object storage or for a cordoned directory.
-  int32_t unverified_copies = -1;
-  // The broker's suspected losses that the metadata lacks. Dohle reports them with the first cordoned directory.
+  // The broker's suspected losses that the metadata lacks, and its logs that may be last copies. Dohle reports them
+  // with the first cordoned directory.
   int32_t unreported_losses = 0;
   // The size of the stray logs and of other records that belong to no replica. Only Dohle reports it.
   int64_t set_aside_bytes = 0;

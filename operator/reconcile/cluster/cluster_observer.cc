@@ -55,14 +55,6 @@ bool IsUnsearched(const Topology& topology, const TopicPartition& name) {
   });
 }
 
-std::set<NodeId> WithRecordedCopies(const Nodes& nodes) {
-  std::set<NodeId> ids;
-  for (const auto& [id, node] : nodes.by_id) {
-    if (node.recorded && node.recorded->copies == resources::UnverifiedCopies::kPossible) ids.insert(node.id);
-  }
-  return ids;
-}
-
 std::string ProcessOf(const PodState& pod) { return absl::StrCat(pod.uid, "/", pod.restarts); }
 
 // Returns true if the stored status shows the broker of `pod` as ready, and its kubelet has not contradicted that.
@@ -219,10 +211,6 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     observation.observe_status = UnavailableError(
         "node {} leads the metadata quorum, but no broker has confirmed that in time", leader->node);
   const Nodes for_nodes = ObserveNodes(*cluster, live_(name));
-  if (cluster->spec.object_storage && observation.observe_status.ok())
-    histories_[name].unreported_copies.Observe(WithRecordedCopies(for_nodes),
-                                               context_.env.clock.Now().nanoseconds() / 1'000'000,
-                                               &observation.topology);
   const NodeStates node_states =
       co_await FindNodeStates(&context_.client, for_nodes, context_.env.clock.WallTimeMs());
   observation.topology.keeps_racks = !cluster->spec.zones.empty();

@@ -31,7 +31,6 @@
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/status/cluster_observation.h"
 #include "operator/reconcile/tiering/object_storage_observer.h"
-#include "operator/reconcile/tiering/unreported_copies.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
@@ -100,7 +99,6 @@ class ClusterObserver {
     RepairTracker repairs;
     ObjectStorageObserver object_storage;
     UnreachableVoterTracker unreachable_voters;
-    UnreportedCopies unreported_copies;
     SpreadFinder spreading;
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
     // The addresses of the ready brokers. The list is empty if the last observation has failed.

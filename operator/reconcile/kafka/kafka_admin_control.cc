@@ -78,18 +78,12 @@ void AddSizes(const client::LogDirs& dirs, const TopicStartIndexes& start_indexe
     log_dir.total_bytes = dir.total_bytes;
     log_dir.free_bytes = dir.usable_bytes;
     log_dir.bytes = dir.set_aside_bytes;
-    std::optional<int32_t>& copies = broker->unverified_copies;
-    if (broker->log_dirs.size() == 1) copies = 0;
-    if (!dir.status.ok() || dir.unverified_copies < 0) copies.reset();
-    if (copies) *copies += dir.unverified_copies;
     if (dir.unreported_losses > 0) broker->has_unreported_losses = true;
     for (const client::ReplicaSize& replica : dir.replicas) {
       broker->bytes += replica.bytes;
       log_dir.bytes += replica.bytes;
       PartitionInfo* info = Find(*topology, start_indexes, replica.topic, replica.partition);
       if (info == nullptr) continue;
-      // The broker may set this replica aside and fail before the next observation.
-      if (copies && (!Has(info->replicas, dir.broker) || Has(info->removing, dir.broker))) ++*copies;
       log_dir.replicas.push_back({static_cast<uint32_t>(info - topology->partitions.data()), replica.bytes});
       info->bytes = std::max(info->bytes, replica.bytes);
       if (Has(info->adding, dir.broker)) info->copied_bytes += replica.bytes;

@@ -123,22 +123,6 @@ TEST(TopologyOfTest, SkipsTopicConfigsForSingleBroker) {
   EXPECT_TRUE(WantsTopicConfigs(topology)) << "the other broker is returning";
 }
 
-TEST(TopologyOfTest, KnowsTheUnverifiedCopiesOnlyIfEveryDirectoryReportsThem) {
-  client::ClusterDescription cluster;
-  cluster.brokers = {{k2, "", false}};
-  client::LogDirs dirs;
-  dirs.dirs = {Directory(k2, 100, 40, {}), Directory(k2, 100, 40, {})};
-  const auto copies = [&] {
-    return TopologyOf(cluster, {Topic("t", 1)}, {}, {}, dirs).brokers[0].unverified_copies;
-  };
-  dirs.dirs[1].unverified_copies = 0;
-  EXPECT_EQ(copies(), std::nullopt);
-  dirs.dirs[0].unverified_copies = 0;
-  EXPECT_EQ(copies(), 0);
-  dirs.dirs[0].replicas = {{"t", 0, 5}};
-  EXPECT_EQ(copies(), 1) << "the broker still has a replica that has moved away";
-}
-
 // The topic "t" has one partition, whose only replica is on broker 1 at first. That broker lists no logs. Another
 // broker at the bootstrap address lists the topics.
 class LeaderWithoutLogTest : public ::testing::Test {

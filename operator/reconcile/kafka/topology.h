@@ -58,11 +58,7 @@ struct BrokerInfo {
   // True if the broker is not fenced, but did not describe its log directories.
   bool silent = false;
   int64_t droppable_bytes = 0;  // The sum over `log_dirs`.
-  // The number of former and departing replicas that may have the last copy of tiered records, if the broker reports it.
-  std::optional<int32_t> unverified_copies;
-  // True if the broker is fenced, and the operator has seen that no replica left it between its last report and then.
-  bool kept_replicas = false;
-  // True if the broker is cordoned, and suspects a loss of records that the metadata does not list yet.
+  // True if the broker is cordoned, and may have a last copy or suspects a loss that the metadata does not list yet.
   bool has_unreported_losses = false;
   bool just_fenced = false;  // True for the first few seconds in which the operator sees the broker fenced.
 

@@ -6,6 +6,6 @@ dohle_library(reconcile_membership
 
 dohle_test(reconcile_membership_test
   SRCS controller_membership_test.cc deleted_claims_test.cc desired_objects_test.cc membership_test.cc node_racks_test.cc
-       internal_tls_switch_test.cc unverified_copies_test.cc volume_growth_test.cc
+       internal_tls_switch_test.cc last_copy_test.cc volume_growth_test.cc
        voters_test.cc zones_test.cc
   DEPS reconcile_membership)

@@ -81,7 +81,7 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
   if (cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete) {
     std::erase_if(members, [](const resources::Member& member) {
       return member.role() == Role::kBroker && member.removal == resources::Removal::kDone &&
-             !MayExist(member.copies);
+             !member.may_have_last_copy();
     });
   }
   const resources::ClusterContext subject{

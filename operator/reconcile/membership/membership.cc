@@ -41,7 +41,7 @@ Members RecordedMembers(const Nodes& nodes, Role role) {
 void AddMember(Member member, Membership* membership) {
   Node& node = membership->nodes.by_id[member.id];
   node.id = node.pod.id = NodeId(member.id);
-  member.copies = node.copies;
+  member.last_copy = node.last_copy;
   member.zone = node.zone;
   membership->members.push_back(member);
 }
@@ -278,24 +278,23 @@ bool StaysRemovable(const Topology& topology, NodeId id) {
 Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool leaves, const PodState& pod,
                     const Topology* topology) {
   const NodeId id(member.id);
-  // A broker that has failed cannot verify anything, so it is removed and its claims are kept.
-  const bool restarts = member.removal == Removal::kDraining &&
-                        member.copies == resources::UnverifiedCopies::kPossible &&
-                        pod.problem_reason.empty() && !pod.kubelet_silent;
+  // A broker that has failed cannot withdraw its report of a last copy, so it is removed and its claims are kept.
+  const bool restarts =
+      member.removal == Removal::kDraining && pod.problem_reason.empty() && !pod.kubelet_silent;
   const bool deletes_claims = cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete;
-  const bool verifies = deletes_claims && MayExist(member.copies) && topology != nullptr &&
-                        (IsServing(*topology, id) || restarts);
+  const bool needed = deletes_claims && member.may_have_last_copy() && topology != nullptr &&
+                      (IsServing(*topology, id) || restarts);
   switch (member.removal) {
     case Removal::kNone:
       return leaves ? Removal::kDraining : Removal::kNone;
     case Removal::kDraining:
       if (topology == nullptr) return Removal::kDraining;
-      if (leaves) return IsRemovable(*topology, id) && !verifies ? Removal::kStopping : Removal::kDraining;
+      if (leaves) return IsRemovable(*topology, id) && !needed ? Removal::kStopping : Removal::kDraining;
       return RejectsNewReplicas(*topology, id) ? Removal::kDraining : Removal::kNone;
     case Removal::kStopping:
       // Replicas may have been assigned before the controller learned of the cordon. They must move away
       // first.
-      if (!leaves || verifies || (topology != nullptr && !StaysRemovable(*topology, id)))
+      if (!leaves || needed || (topology != nullptr && !StaysRemovable(*topology, id)))
         return Removal::kDraining;
       // MustKeepClaims() decides only once, so it must not be misled by a single failed request.
       if (topology == nullptr || (deletes_claims && !topology->has_losses.has_value()))
@@ -367,7 +366,7 @@ void AddExistingBrokers(const ClusterResource& cluster, const Members& recorded,
                          ? NextReplacementState(member, *membership, topology)
                          : NextRemoval(cluster, member, membership->IsLeaving(member.id), node.pod, topology);
     if (member.removal == Removal::kDone && MustKeepClaims(cluster, topology))
-      member.copies = resources::UnverifiedCopies::kPossible;
+      member.last_copy = resources::LastCopy::kPossible;
     const bool stops = member.removal == Removal::kStopping || member.removal == Removal::kDone;
     // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a
     // vote.

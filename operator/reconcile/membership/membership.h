@@ -12,7 +12,7 @@
 // - none -> draining: The broker should be removed, and nothing forbids that.
 // - draining -> stopping: The broker holds no replicas, is not a voter, and accepts no new replicas because
 //   it is cordoned, fenced by the controller or unregistered. If its claims will be deleted and it has not failed, it must
-//   also have reported that it holds no unverified tiered copies.
+//   not report a possible last copy either.
 // - stopping -> done: Its Pod no longer exists, and it has been unregistered.
 // - stopping -> draining: The removal was cancelled, or the broker has received a replica after all.
 // - draining -> none: The removal was cancelled, and the broker accepts replicas again.

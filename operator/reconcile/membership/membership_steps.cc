@@ -239,10 +239,11 @@ PlannedStep StopStep(const ClusterResource& cluster, const Membership& membershi
                                       : "the controller has left the quorum and is being removed");
 }
 
-// Returns true if the drain of the broker `id` only waits for the report that its tiered copies are verified.
-bool AwaitsVerification(const Membership& membership, int32_t id, const Topology* topology) {
+// Returns true if the drain of the broker `id` only waits because the broker may have a last copy.
+bool WaitsForLastCopy(const Membership& membership, int32_t id, const Topology* topology) {
   const Member& member = *membership.Find(id);
-  if (topology == nullptr || member.removal != Removal::kDraining || !MayExist(member.copies)) return false;
+  if (topology == nullptr || member.removal != Removal::kDraining || !member.may_have_last_copy())
+    return false;
   return membership.IsLeaving(id) ? IsRemovable(*topology, NodeId(id)) : !DrainBlocker(*topology, NodeId(id));
 }
 
@@ -267,7 +268,7 @@ bool AwaitsRestartOfSuccessor(const Membership& membership, int32_t id, const To
 std::vector<int32_t> RemovedNodes(const Membership& membership) {
   std::vector<int32_t> removed;
   for (const Member& member : membership.brokers()) {
-    if (member.removal == Removal::kDone && !MayExist(member.copies)) removed.push_back(member.id);
+    if (member.removal == Removal::kDone && !member.may_have_last_copy()) removed.push_back(member.id);
   }
   for (const auto& [id, node] : membership.nodes.by_id) {
     if (resources::IsDedicated(id) && node.recorded && node.recorded->removal == Removal::kDone &&
@@ -299,13 +300,13 @@ PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& 
   if (cluster.spec.storage.scale_down_policy != api::DeletionPolicy::kDelete) return {};
   PlannedSteps steps;
   for (const auto& [id, node] : membership.nodes.by_id) {
-    if (!node.recorded || !MayExist(node.copies)) continue;
+    if (!node.recorded || !node.may_have_last_copy()) continue;
     const bool kept = node.recorded->removal == Removal::kDone && membership.Find(id) == nullptr;
-    const bool verifies = membership.IsLeaving(id) && AwaitsVerification(membership, id, topology);
-    if (!kept && !verifies) continue;
+    const bool waits = membership.IsLeaving(id) && WaitsForLastCopy(membership, id, topology);
+    if (!kept && !waits) continue;
     const char* advice = kept ? "; add the broker again, or delete its claims if their data is not needed"
                               : "; to remove the broker now, set spec.storage.scaleDownPolicy to Retain";
-    const std::string text = std::string(kCopiesNotVerified) + advice;
+    const std::string text = std::string(kMayHaveLastCopy) + advice;
     steps.push_back(
         BlockedStep({"DeleteClaim", resources::NodeObjectText(id), "spec.storage.scaleDownPolicy is Delete"},
                     kept ? Obstacle::Long(text) : Obstacle::Brief(text),
@@ -353,10 +354,10 @@ PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership
 
 std::string ScalingRestartBlocker(const Membership& membership, const Topology* topology,
                                   const PlannedSteps& scale_steps, bool restoring) {
-  // A drain must not block a restart that it needs. The verification may need one for new credentials. No replica
+  // A drain must not block a restart that it needs. The repair that makes a last copy redundant may need one. No replica
   // moves before the end of a restore, which may need one for a corrected spec.
   const auto drains = [&](int32_t id) {
-    return !restoring && !AwaitsVerification(membership, id, topology) &&
+    return !restoring && !WaitsForLastCopy(membership, id, topology) &&
            !AwaitsRestartOfSuccessor(membership, id, topology);
   };
   // A drain that waits for another broker may also wait for that broker's restart.

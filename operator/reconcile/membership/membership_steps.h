@@ -27,7 +27,7 @@ PlannedSteps PlanScale(const ClusterResource& cluster, const Membership& members
 PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership);
 
 // Returns the steps that delete the claims of removed nodes, if spec.storage.scaleDownPolicy is Delete. A step
-// explains each wait for a broker that may hold unverified tiered copies.
+// explains each wait for a broker that may have a last copy.
 PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
                               const Topology* topology);
 

@@ -54,9 +54,7 @@ PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Membe
     // The balance planner drains the broker and reports its progress.
     if (DrainBlocker(*topology, node.id)) return {};
     obstacle = Judge(Intent::kStopDrained, node, topology).value_or(Obstacle{});
-    if (MayExist(node.copies))
-      obstacle->text += cluster.spec.object_storage ? "; see its log and the condition ObjectStorageReady"
-                                                    : "; see its log";
+    if (node.may_have_last_copy()) obstacle->text += "; see its log";
   }
   if (obstacle) return {WaitingReplacement(member.id, plan.reason, *obstacle)};
   const char* safety =
@@ -83,7 +81,7 @@ VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, co
     }
     ids.push_back(member.id);
     const Node& node = membership.nodes[member.id];
-    VolumeReplacement replacement{.node = member.id, .new_bytes = 0, .copies = member.copies};
+    VolumeReplacement replacement{.node = member.id, .new_bytes = 0, .last_copy = member.last_copy};
     // The only controller never gives up its volume, even while it is not a voter.
     replacement.in_progress =
         role == Role::kBroker ? member.removal == Removal::kDraining || member.removal == Removal::kStopping

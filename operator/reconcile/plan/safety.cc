@@ -53,12 +53,11 @@ enum class VoterRule {
   kNoVote,
 };
 
-// States the evidence for the tiered records that the broker has set aside (see resources::UnverifiedCopies).
+// States what happens if the broker may have a last copy outside its replicas (see resources::LastCopy).
 enum class CopyRule {
-  kAnyCopies,  // The broker can neither report nor verify anything on a failed disk, which must be replaceable.
-  kOnlyLost,  // The first volume has failed. The others go with it, so they need kReported unless they are lost too.
-  kUnlessPossible,  // The user may give up a broker that cannot report, unless it is likely to hold some.
-  kReported,        // The broker has reported that it holds none.
+  kAnyCopies,  // The broker cannot report anything about a failed disk, which must be replaceable.
+  kOnlyLost,  // The first volume has failed. The others go with it, so they need kNoLastCopy unless they are lost too.
+  kNoLastCopy,  // The wish waits until the broker has withdrawn its report.
 };
 
 // States how the Pod ends. Only the last value concerns claims.
@@ -98,31 +97,31 @@ const SafetyRule& SafetyRuleOf(Intent intent) {
   constexpr const char* kWhere = "where the replicas are";
   // clang-format off
   static constexpr SafetyRule kTable[] = {
-      {kRestart,         kAllInSync,         kIfPossible, kAnyCopies,      kPermit,           kKeepsData,    kInSync},
-      {kRestartUnready,  kAnyReplicas,       kIfPossible, kAnyCopies,      kPermit,           kKeepsData,    kQuorum},
-      {kRestartDown,     kAnyReplicas,       kIfVoting,   kAnyCopies,      kGraceful,         kKeepsData,    nullptr},
-      {kRestartAtOnce,   kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kKeepsData,    nullptr},
-      {kFenceController, kAnyReplicas,       kMajority,   kAnyCopies,      kPermit,           kKeepsData,    kQuorum},
-      {kRestartHung,     kAnyReplicas,       kMajority,   kAnyCopies,      kPermitOrShort,    kKeepsData,    kQuorum},
-      {kStop,            kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kKeepsData,    nullptr},
-      {kForceDelete,     kAnyReplicas,       kAnyVote,    kAnyCopies,      kForced,           kKeepsData,    kRunning},
-      {kWipeDirectory,   kOfflineRefillable, kAnyVote,    kAnyCopies,      kPermitOrShort,    kDiscardsData, kOthers},
-      {kWipe,            kRefillable,        kNewVoter,   kOnlyLost,       kPermitOrShort,    kDiscardsData, kOthers},
-      {kWipeLostNode,    kOneUnlessVoter,    kNewVoter,   kOnlyLost,       kPermitOrShort,    kDiscardsData, kOthers},
-      {kDiscard,         kRefillable,        kNewVoter,   kUnlessPossible, kGraceful,         kDiscardsData, kOthers},
-      {kGiveUp,          kOneUnlessVoter,    kNewVoter,   kUnlessPossible, kPermitOrGraceful, kDiscardsData, kWhere},
-      {kDeleteGivenUp,   kOneOther,          kLeft,       kUnlessPossible, kGone,             kDiscardsData, kWhere},
-      {kStartDrain,      kWritable,          kDynamic,    kAnyCopies,      kGraceful,         kKeepsData,    kWhere},
-      {kStopDrained,     kWritable,          kHandOver,   kReported,       kPermitOrGraceful, kDiscardsData, kWhere},
-      {kStayStopped,     kNotLast,           kAnyVote,    kReported,       kGraceful,         kKeepsData,    kWhere},
-      {kDeleteDrained,   kOneOther,          kLeft,       kReported,       kGone,             kDiscardsData, kWhere},
-      {kRemove,          kNoReplicas,        kNoVote,     kAnyCopies,      kGraceful,         kDiscardsData, kWhere},
-      {kDeleteRemoved,   kNoReplicas,        kNoVote,     kReported,       kGone,             kDiscardsData, kWhere},
-      {kDeleteCluster,   kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kDiscardsData, nullptr},
-      {kDeleteUnbound,   kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kDiscardsData, nullptr},
-      {kRelease,         kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kDiscardsData, nullptr},
-      {kPrune,           kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kKeepsData,    nullptr},
-      {kFail,            kWritable,          kMajority,   kAnyCopies,      kGraceful,         kKeepsData,    kInSync},
+      {kRestart,         kAllInSync,         kIfPossible, kAnyCopies,  kPermit,           kKeepsData,    kInSync},
+      {kRestartUnready,  kAnyReplicas,       kIfPossible, kAnyCopies,  kPermit,           kKeepsData,    kQuorum},
+      {kRestartDown,     kAnyReplicas,       kIfVoting,   kAnyCopies,  kGraceful,         kKeepsData,    nullptr},
+      {kRestartAtOnce,   kAnyReplicas,       kAnyVote,    kAnyCopies,  kGraceful,         kKeepsData,    nullptr},
+      {kFenceController, kAnyReplicas,       kMajority,   kAnyCopies,  kPermit,           kKeepsData,    kQuorum},
+      {kRestartHung,     kAnyReplicas,       kMajority,   kAnyCopies,  kPermitOrShort,    kKeepsData,    kQuorum},
+      {kStop,            kAnyReplicas,       kAnyVote,    kAnyCopies,  kGraceful,         kKeepsData,    nullptr},
+      {kForceDelete,     kAnyReplicas,       kAnyVote,    kAnyCopies,  kForced,           kKeepsData,    kRunning},
+      {kWipeDirectory,   kOfflineRefillable, kAnyVote,    kAnyCopies,  kPermitOrShort,    kDiscardsData, kOthers},
+      {kWipe,            kRefillable,        kNewVoter,   kOnlyLost,   kPermitOrShort,    kDiscardsData, kOthers},
+      {kWipeLostNode,    kOneUnlessVoter,    kNewVoter,   kOnlyLost,   kPermitOrShort,    kDiscardsData, kOthers},
+      {kDiscard,         kRefillable,        kNewVoter,   kNoLastCopy, kGraceful,         kDiscardsData, kOthers},
+      {kGiveUp,          kOneUnlessVoter,    kNewVoter,   kNoLastCopy, kPermitOrGraceful, kDiscardsData, kWhere},
+      {kDeleteGivenUp,   kOneOther,          kLeft,       kNoLastCopy, kGone,             kDiscardsData, kWhere},
+      {kStartDrain,      kWritable,          kDynamic,    kAnyCopies,  kGraceful,         kKeepsData,    kWhere},
+      {kStopDrained,     kWritable,          kHandOver,   kNoLastCopy, kPermitOrGraceful, kDiscardsData, kWhere},
+      {kStayStopped,     kNotLast,           kAnyVote,    kNoLastCopy, kGraceful,         kKeepsData,    kWhere},
+      {kDeleteDrained,   kOneOther,          kLeft,       kNoLastCopy, kGone,             kDiscardsData, kWhere},
+      {kRemove,          kNoReplicas,        kNoVote,     kAnyCopies,  kGraceful,         kDiscardsData, kWhere},
+      {kDeleteRemoved,   kNoReplicas,        kNoVote,     kNoLastCopy, kGone,             kDiscardsData, kWhere},
+      {kDeleteCluster,   kAnyReplicas,       kAnyVote,    kAnyCopies,  kGraceful,         kDiscardsData, nullptr},
+      {kDeleteUnbound,   kAnyReplicas,       kAnyVote,    kAnyCopies,  kGraceful,         kDiscardsData, nullptr},
+      {kRelease,         kAnyReplicas,       kAnyVote,    kAnyCopies,  kGraceful,         kDiscardsData, nullptr},
+      {kPrune,           kAnyReplicas,       kAnyVote,    kAnyCopies,  kGraceful,         kKeepsData,    nullptr},
+      {kFail,            kWritable,          kMajority,   kAnyCopies,  kGraceful,         kKeepsData,    kInSync},
   };
   // clang-format on
   static_assert(std::size(kTable) == static_cast<size_t>(kFail) + 1);
@@ -291,19 +290,21 @@ std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* t
     if (auto refusal = check.CheckPartition(rule.replicas, partition))
       return Obstacle::Brief(*std::move(refusal));
   }
-  if (rule.copies == CopyRule::kReported && MayExist(node.copies)) return Obstacle::Brief(kCopiesNotVerified);
-  if (rule.copies == CopyRule::kUnlessPossible && AreSuspected(node.copies)) {
+  if (rule.copies == CopyRule::kNoLastCopy && node.may_have_last_copy()) {
+    // A broker that the user has given up never runs again, so it cannot withdraw its report.
+    if (intent != Intent::kGiveUp && intent != Intent::kDeleteGivenUp)
+      return Obstacle::Brief(kMayHaveLastCopy);
     return Obstacle::Brief(fmt::format("{}; to give them up, remove the annotation {} from its claims",
-                                       kCopiesNotVerified, resources::kUnverifiedCopiesAnnotation));
+                                       kMayHaveLastCopy, resources::kLastCopyAnnotation));
   }
   if (auto refusal = check.CheckQuorum(rule.voters)) return Obstacle::Brief(*std::move(refusal));
   if (auto obstacle = rule.pod == PodRule::kGone ? FlushObstacle(node, *topology) : std::nullopt)
     return obstacle;
-  if (rule.copies != CopyRule::kOnlyLost || !MayExist(node.copies)) return std::nullopt;
+  if (rule.copies != CopyRule::kOnlyLost || !node.may_have_last_copy()) return std::nullopt;
   for (const Claim& claim : node.claims) {
     if (claim.index > 0 && !claim.unbound && !node.HasLost(claim))
       return Obstacle::NeedsUser(fmt::format("claim {} may be intact and would be replaced too, but {}",
-                                             claim.name, kCopiesNotVerified));
+                                             claim.name, kMayHaveLastCopy));
   }
   return std::nullopt;
 }

@@ -18,11 +18,9 @@ namespace dohle::reconcile {
 // The termination grace period of a broken node. It is short, because the node may not even handle the signal.
 inline constexpr int64_t kHungGraceSeconds = 5;
 
-inline constexpr char kCopiesNotVerified[] =
-    "the broker may have the last copy of a partition that has no leader or has lost records, has yet to "
-    "report a "
-    "suspected loss of records (acknowledge the listed losses once you have saved their records), or has not "
-    "reported that the object store has intact copies of its tiered records";
+inline constexpr char kMayHaveLastCopy[] =
+    "the broker may have the last copy of records, or has yet to report a suspected loss of records "
+    "(acknowledge the listed losses once you have saved their records)";
 
 struct JudgeScope {
   std::span<const NodeId> stopping;  // The nodes that stop at the same time.

@@ -84,14 +84,13 @@ TEST_F(SafetyTest, APartitionBelowItsMinimumAllowsOnlyRepairs) {
       << "the other missing replica will not return either";
 }
 
-TEST_F(SafetyTest, OnlyAFailedOrGivenUpVolumeNeedsNoReportOfItsCopies) {
+TEST_F(SafetyTest, OnlyAFailedVolumeIsReplacedDespiteAPossibleLastCopy) {
   TakeDown(3);
   topology_.SetLag(3, 60'000)->partitions[0].in_sync = {NodeId(2), NodeId(4)};
-  nodes_.by_id[3].copies = resources::UnverifiedCopies::kUnknown;
-  EXPECT_FALSE(Allows(Intent::kDeleteDrained, 3));
-  EXPECT_TRUE(Allows(Intent::kDeleteGivenUp, 3));
-  nodes_.by_id[3].copies = resources::UnverifiedCopies::kPossible;
-  EXPECT_FALSE(Allows(Intent::kDeleteGivenUp, 3) || Allows(Intent::kDiscard, 3));
+  EXPECT_TRUE(Allows(Intent::kDeleteDrained, 3) && Allows(Intent::kDeleteGivenUp, 3));
+  nodes_.by_id[3].last_copy = resources::LastCopy::kPossible;
+  EXPECT_FALSE(Allows(Intent::kDeleteDrained, 3) || Allows(Intent::kDeleteGivenUp, 3) ||
+               Allows(Intent::kDiscard, 3));
   EXPECT_TRUE(Allows(Intent::kWipe, 3));
 }
 
@@ -109,15 +108,14 @@ TEST_F(SafetyTest, AnIntactVolumeStaysUntilTheOtherReplicasCouldFlush) {
   EXPECT_TRUE(Allows(Intent::kDeleteDrained, 3)) << "a broker without replicas does not wait";
 }
 
-TEST_F(SafetyTest, AFailedFirstVolumeDoesNotTakeIntactTieredCopiesWithIt) {
+TEST_F(SafetyTest, AFailedFirstVolumeDoesNotTakeAnIntactLastCopyWithIt) {
   TakeDown(3);
   topology_->partitions[0].in_sync = {NodeId(2), NodeId(4)};
   Node& node = nodes_.by_id[3];
   node.claims = {{.lost = true, .index = 0}, {.index = 1}};
-  EXPECT_TRUE(Allows(Intent::kWipe, 3)) << "the Cluster has no object storage";
-  node.copies = resources::UnverifiedCopies::kUnknown;
+  EXPECT_TRUE(Allows(Intent::kWipe, 3));
+  node.last_copy = resources::LastCopy::kPossible;
   EXPECT_FALSE(Allows(Intent::kWipe, 3) || Allows(Intent::kWipeLostNode, 3));
-  EXPECT_TRUE(Allows(Intent::kGiveUp, 3));
   node.claims[1].lost = true;
   EXPECT_TRUE(Allows(Intent::kWipe, 3));
 }

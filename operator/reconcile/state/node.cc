@@ -14,10 +14,10 @@
 namespace dohle::reconcile {
 namespace {
 
+using resources::LastCopy;
 using resources::Member;
 using resources::Quorum;
 using resources::Removal;
-using resources::UnverifiedCopies;
 
 void Merge(Quorum recorded, std::optional<Quorum>* quorum) {
   if (!*quorum) {
@@ -33,16 +33,10 @@ void ReadRecordedState(const k8s::ObjectMeta& claim, Member* member) {
   member->initial_voter =
       member->initial_voter || claim.Annotation(resources::kIsInitialVoterAnnotation) == "true";
   member->marked = member->marked || !claim.Annotation(resources::kRemovalAnnotation).empty();
-  const Removal removal = resources::ReadRemoval(claim);
-  member->removal = std::max(member->removal, removal);
-  const std::string_view copies = claim.Annotation(resources::kUnverifiedCopiesAnnotation);
-  if (copies.empty() || member->copies == UnverifiedCopies::kPossible) return;
-  if (copies != "none") {
-    member->copies = UnverifiedCopies::kPossible;
-  } else if (member->copies != UnverifiedCopies::kOutdated) {
-    // A broker that is not being drained may have set records aside since it reported none.
-    member->copies = removal == Removal::kNone ? UnverifiedCopies::kOutdated : UnverifiedCopies::kNone;
-  }
+  member->removal = std::max(member->removal, resources::ReadRemoval(claim));
+  const std::string_view last_copy = claim.Annotation(resources::kLastCopyAnnotation);
+  if (!last_copy.empty() && !member->may_have_last_copy())
+    member->last_copy = last_copy == "none" ? LastCopy::kNone : LastCopy::kPossible;
 }
 
 // The name identifies a claim that the spec lists, even if its labels were changed.
@@ -106,29 +100,13 @@ void ReadOfflineState(const BrokerInfo& broker, Claim* claim) {
   }
 }
 
-// Without object storage, only the report of a suspected loss keeps the volumes, until the broker withdraws it.
-UnverifiedCopies UntieredCopiesOf(const Member& recorded, const BrokerInfo* broker) {
-  using enum UnverifiedCopies;
-  if (recorded.copies == kNotTiered) return kNotTiered;
+// Returns the state of a broker that reports no last copy now. An earlier report counts until the broker withdraws it.
+LastCopy RecordedLastCopy(const Member& recorded, const BrokerInfo* broker) {
   // The evidence may be in a failed directory, and only a cordoned broker counts it.
   const bool responds = broker != nullptr && !broker->log_dirs.empty() &&
                         broker->failed_directories.empty() &&
                         (broker->cordoned || recorded.removal == resources::Removal::kNone);
-  return recorded.copies == kPossible && !responds ? kPossible : kNone;
-}
-
-UnverifiedCopies CopiesOf(const Member& recorded, const BrokerInfo* broker) {
-  using enum UnverifiedCopies;
-  if (broker != nullptr && broker->unverified_copies)
-    return *broker->unverified_copies == 0 ? kNone : kPossible;
-  // A report only stays true if no replica has left the broker since.
-  if (recorded.copies == kNone && recorded.removal == Removal::kDraining) return kPossible;
-  if (recorded.copies == kOutdated && broker != nullptr && broker->kept_replicas) return kUnknown;
-  if (recorded.copies != kNotTiered) return recorded.copies;
-  // A drain also sets records aside on a broker that cannot report them, such as one with an offline directory.
-  const bool drained =
-      recorded.removal == Removal::kDraining && broker != nullptr && broker->cordoned && !broker->fenced;
-  return drained ? kPossible : kUnknown;
+  return recorded.may_have_last_copy() && responds ? LastCopy::kNone : recorded.last_copy;
 }
 
 // A drained broker that is down cannot report whether it has the last copy of a partition without a leader.
@@ -225,11 +203,9 @@ Nodes ObserveNodes(const ClusterResource& cluster, const LiveObjects& live, cons
     const BrokerInfo* broker = topology == nullptr ? nullptr : FindBroker(*topology, node.id);
     if (broker != nullptr &&
         (broker->has_unreported_losses || MayHideLastCopy(cluster.spec, *topology, node))) {
-      node.copies = UnverifiedCopies::kPossible;
-    } else if (!resources::IsDedicated(id)) {
-      const Member recorded = node.recorded.value_or(Member{});
-      node.copies =
-          cluster.spec.object_storage ? CopiesOf(recorded, broker) : UntieredCopiesOf(recorded, broker);
+      node.last_copy = LastCopy::kPossible;
+    } else if (!resources::IsDedicated(id) && node.recorded) {
+      node.last_copy = RecordedLastCopy(*node.recorded, broker);
     }
     node.zone = ObservedZone(cluster.spec, node, broker);
   }

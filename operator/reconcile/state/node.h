@@ -33,7 +33,7 @@ struct Node {
   // These are false if the Kafka cluster could not be observed. A dedicated controller is never registered.
   bool serving = false, fenced = false, votes = false;
   // The broker's current report, or else the last one that its claims record.
-  resources::UnverifiedCopies copies = resources::UnverifiedCopies::kNotTiered;
+  resources::LastCopy last_copy = resources::LastCopy::kNeverReported;
   // The node's value of the label spec.rack.topologyKey, or "" if it is unknown. ComputeMembership() chooses it for a
   // new node, and it sets `next_zone` for a dedicated controller that must move.
   std::string zone = {}, next_zone = {};
@@ -42,6 +42,7 @@ struct Node {
   bool HasLost(const Claim& claim) const {
     return claim.lost || claim.failed || (pod.volume_affinity_conflict && IsOff(claim.host_state));
   }
+  bool may_have_last_copy() const { return last_copy == resources::LastCopy::kPossible; }
   bool has_failed_disk() const {
     return pod.ExitedWith(kDiskFailureExitCode) ||
            std::ranges::any_of(claims, [this](const Claim& claim) { return HasLost(claim); });

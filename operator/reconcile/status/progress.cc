@@ -42,10 +42,10 @@ std::optional<Operation> RemovalOperation(const ClusterObservation& s) {
     const std::string brokers = NamedNodes("broker", s.membership.leaving);
     int64_t replicas = 0;
     for (const int32_t id : s.membership.leaving) replicas += ReplicasOn(s.topology, NodeId(id));
-    const bool verifies = std::ranges::any_of(s.plan.steps, [](const PlannedStep& step) {
+    const bool waits = std::ranges::any_of(s.plan.steps, [](const PlannedStep& step) {
       return step.description.action == "DeleteClaim" && step.blocked() && !step.background();
     });
-    if (replicas == 0 && verifies)
+    if (replicas == 0 && waits)
       return Operation{kReasonDrainingBrokers, "Waiting until no last copy of records remains on " + brokers};
     if (replicas == 0) return Operation{kReasonDrainingBrokers, "Stopping and unregistering " + brokers};
     return Operation{kReasonDrainingBrokers, "Draining " + brokers, replicas, "replica", s.plan.moves.bytes};

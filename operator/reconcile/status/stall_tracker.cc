@@ -128,10 +128,6 @@ bool StallTracker::ObserveBacklogs(const ClusterObservation& observed, int64_t n
   shrinks |= backlogs_[1].Shrinks(moves.partitions + moves.replicas, moves.bytes, now_ms);
   const auto [lagging, missing_bytes] = CatchUpBacklog(observed.topology);
   shrinks |= backlogs_[2].Shrinks(lagging, missing_bytes, now_ms);
-  int64_t unverified = 0;
-  for (const BrokerInfo& broker : observed.topology.brokers)
-    unverified += broker.unverified_copies.value_or(0);
-  shrinks |= backlogs_[3].Shrinks(unverified, 0, now_ms);
   return shrinks;
 }
 

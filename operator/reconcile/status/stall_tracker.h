@@ -49,7 +49,7 @@ class StallTracker {
   std::map<std::string, FailureTimer> attempts_;
   std::set<std::string> finished_;   // The steps that have left the plan since it was last empty.
   std::set<std::string> obstacles_;  // The obstacles of all steps since one of them last finished.
-  std::array<Backlog, 4> backlogs_;
+  std::array<Backlog, 3> backlogs_;
   int64_t waited_ms_ = 0;  // The time without progress, apart from intended waits.
   std::optional<int64_t> observed_ms_;
 };

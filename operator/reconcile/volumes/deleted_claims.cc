@@ -140,16 +140,15 @@ std::optional<PlannedStep> RetainVolume(const StorageInput& input, const Claim& 
                      fmt::format("claim {} was deleted while it is in use", claim.name));
 }
 
-// The record of a broker's unverified copies ends with its claims, so their volume must stay retained afterwards.
-std::optional<PlannedStep> RetainUnverifiedCopies(const StorageInput& input, const Claim& claim) {
+// The record of a broker's possible last copy ends with its claims, so their volume must stay retained afterwards.
+std::optional<PlannedStep> RetainLastCopy(const StorageInput& input, const Claim& claim) {
   const OwnedObject* volume = RetainedVolumeOf(input.storage, claim);
-  if (!AreSuspected(input.nodes[claim.node].copies) || volume == nullptr ||
+  if (!input.nodes[claim.node].may_have_last_copy() || volume == nullptr ||
       volume->meta.Annotation(kPreviousPolicyAnnotation) != "Delete")
     return std::nullopt;
   return PatchVolume(
       *volume, PolicyPatch("Retain", RetainedVolumeOwner(input.cluster, input.nodes), "Retain"),
-      "RetainVolume",
-      "the volume may hold unverified tiered records or an unreported loss, so it stays retained");
+      "RetainVolume", "the volume may hold a last copy or an unreported loss, so it stays retained");
 }
 
 // Returns true if the deleted `claim` may hold data that the Cluster would use.
@@ -169,7 +168,7 @@ PlannedStep FinishDeletion(const StorageInput& input, const Claim& claim,
   };
   if (!IsNeeded(input, claim, desired)) return release(Intent::kRelease, "the Cluster needs no data from it");
   if (std::optional<PlannedStep> retain = RetainVolume(input, claim)) return *std::move(retain);
-  if (std::optional<PlannedStep> retain = RetainUnverifiedCopies(input, claim)) return *std::move(retain);
+  if (std::optional<PlannedStep> retain = RetainLastCopy(input, claim)) return *std::move(retain);
   const auto endangered = input.storage.endangered.find(claim.uid);
   const OwnedObject* volume = endangered != input.storage.endangered.end()
                                   ? &endangered->second
@@ -269,7 +268,7 @@ void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedS
   const bool must_stay = claim->adopted || has_losses.value_or(true);
   if (!reattached && (must_stay || !IsDispensable(input, claim->node))) {
     // A broker is ready before it is in sync again, and that delay must not retain the volume forever.
-    if (!must_stay && !AreSuspected(node.copies) && AwaitsOtherReplicas(*input.topology, node.id)) return;
+    if (!must_stay && !node.may_have_last_copy() && AwaitsOtherReplicas(*input.topology, node.id)) return;
     steps->push_back(PatchVolume(
         volume, PolicyPatch("Retain", nullptr, nullptr), "RetainVolume",
         fmt::format("claim {} has another volume, but this one may hold a last copy, so it stays retained",

@@ -127,9 +127,10 @@ std::optional<std::string> BrokerObstacle(const Topology& topology, const Volume
         "broker",
         BytesText(static_cast<double>(moving)), BytesText(room));
   }
-  // The drain could never end, because the broker may stop only after it has ruled out unverified records.
-  if (replacement.replaces_failed_volume && MayExist(replacement.copies))
-    return "a broker with a failed volume cannot report whether it holds unverified records; repair the disk "
+  // The drain could never end, because the broker may stop only after it has withdrawn its report.
+  if (replacement.replaces_failed_volume && replacement.last_copy == resources::LastCopy::kPossible)
+    return "a broker with a failed volume cannot rule out that it has the last copy of records; repair the "
+           "disk "
            "and restart the broker, or let spec.healing.mode Auto replace the failed volume first";
   return std::nullopt;
 }
@@ -138,8 +139,8 @@ std::optional<std::string> BrokerObstacle(const Topology& topology, const Volume
 std::optional<std::string> PermanentBlocker(const Topology* topology, const VolumeReplacement& replacement,
                                             size_t members) {
   if (replacement.down && members > 1) {
-    const auto obstacle =
-        Judge(Intent::kGiveUp, {.id = NodeId(replacement.node), .copies = replacement.copies}, topology);
+    const auto obstacle = Judge(
+        Intent::kGiveUp, {.id = NodeId(replacement.node), .last_copy = replacement.last_copy}, topology);
     return obstacle ? std::optional(obstacle->text + "; bring back the other nodes, or repair this one")
                     : std::nullopt;
   }

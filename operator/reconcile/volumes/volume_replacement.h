@@ -43,7 +43,7 @@ struct VolumeReplacement {
   // plan/safety.h decides whether its data may be discarded.
   bool down = false;
   bool checked = true;  // False until the new volumes are known to be available (see volume_trial.h).
-  resources::UnverifiedCopies copies = resources::UnverifiedCopies::kNotTiered;
+  resources::LastCopy last_copy = resources::LastCopy::kNeverReported;
   bool replaces_failed_volume = false;  // True if the user's request includes a failed log directory.
   bool discarded =
       false;  // True if a deleted claim or a request requires the replacement, regardless of the spec.

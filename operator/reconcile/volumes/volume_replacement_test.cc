@@ -186,7 +186,7 @@ TEST(FailedVolumeReplacementTest, NeedsTheUserIfTheBrokerCannotReportItsCopies) 
   const Topology observed{};
   VolumeReplacement request;
   request.reason = "the user requests new volumes";
-  request.copies = resources::UnverifiedCopies::kUnknown;
+  request.last_copy = resources::LastCopy::kPossible;
   request.replaces_failed_volume = true;
   const VolumeReplacementPlan plan = PlanVolumeReplacements({request}, {0, 1, 2}, &observed, std::nullopt);
   ASSERT_EQ(plan.waiting.size(), 1u);

@@ -176,9 +176,9 @@ void Administrator::RepairDamage(const api::ClusterStatus& status, std::string_v
                                  std::string_view advice) {
   if (Mentions(advice, "`kubectl delete configmap " + name_ + "-healing`"))
     Try("delete ConfigMap/" + name_ + "-healing");
-  if (Mentions(advice, "remove the annotation dohle.dev/unverified-copies")) {
+  if (Mentions(advice, "remove the annotation dohle.dev/last-copy")) {
     for (const Object& claim : Owned("PersistentVolumeClaim"))
-      Try(fmt::format("annotate PersistentVolumeClaim/{} dohle.dev/unverified-copies-",
+      Try(fmt::format("annotate PersistentVolumeClaim/{} dohle.dev/last-copy-",
                       k8s::FindString(*claim, "metadata.name")));
   }
   const std::string restart = fmt::format("`kubectl dohle restart {} ", name_);

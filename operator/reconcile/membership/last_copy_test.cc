@@ -1,4 +1,4 @@
-// Tests that a drained broker keeps its volume until it has reported that it holds no unverified tiered copies.
+// Tests that a drained broker keeps its volume while it may have the last copy of records.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -12,9 +12,9 @@ namespace dohle::reconcile {
 namespace {
 
 // Broker 3 is cordoned and has no replicas left.
-class UnverifiedCopiesTest : public testing::Test {
+class LastCopyTest : public testing::Test {
  protected:
-  UnverifiedCopiesTest() {
+  LastCopyTest() {
     cluster_.status.cluster_id = "the-cluster";
     topology_.Topic("t", {{0, 1, 2}});
   }
@@ -46,28 +46,29 @@ class UnverifiedCopiesTest : public testing::Test {
   void RequestNewVolumes() {
     cluster_.meta.annotations = {{resources::ReplaceVolumesAnnotation(3), "uid-of-data-quickstart-3"}};
   }
-  void Report(std::optional<int32_t> copies) { topology_.Broker(3).unverified_copies = copies; }
+  void Report(bool last_copy) {
+    topology_.Broker(3).has_unreported_losses = last_copy;
+    topology_.Broker(3).log_dirs.resize(1);
+  }
   void GoDown() {
-    Report(std::nullopt);
+    topology_.Broker(3).has_unreported_losses = false;
+    topology_.Broker(3).log_dirs.clear();
     topology_.Fence(3);
     live_["pods"].erase({"ns", "quickstart-broker-3"});
   }
 
-  ClusterResource cluster_ = TestCluster(
-      R"({"brokers":4,"objectStorage":{"url":"s3://bucket/prefix"},"storage":{"scaleDownPolicy":"Delete"}})");
+  ClusterResource cluster_ = TestCluster(R"({"brokers":4,"storage":{"scaleDownPolicy":"Delete"}})");
   LiveObjects live_ = ConvergedObjects(cluster_);
   TestTopology topology_{{0, 1, 2, 3}, {0, 1, 2}};
   bool lost_volume_ = false;
 };
 
-TEST_F(UnverifiedCopiesTest, ARemovedBrokerRunsUntilItReportsNoCopy) {
+TEST_F(LastCopyTest, ARemovedBrokerRunsUntilItReportsNoCopy) {
   cluster_.spec.brokers = 3;
-  for (const std::optional<int32_t> copies : {std::optional<int32_t>(), std::optional(2)}) {
-    Report(copies);
-    EXPECT_THAT(Settle(), testing::HasSubstr("has not reported that the object store has intact copies"));
-    EXPECT_TRUE(FindPod(cluster_, live_, 3) != nullptr);
-  }
-  Report(0);
+  Report(true);
+  EXPECT_THAT(Settle(), testing::HasSubstr("may have the last copy"));
+  EXPECT_TRUE(FindPod(cluster_, live_, 3) != nullptr);
+  Report(false);
   Settle();
   EXPECT_FALSE(FindPod(cluster_, live_, 3) != nullptr);
   GoDown();
@@ -76,9 +77,7 @@ TEST_F(UnverifiedCopiesTest, ARemovedBrokerRunsUntilItReportsNoCopy) {
   EXPECT_TRUE(lost_volume_);
 }
 
-TEST_F(UnverifiedCopiesTest, AnUnreportedLossKeepsTheVolumeWithoutObjectStorage) {
-  cluster_.spec.object_storage.reset();
-  live_ = ConvergedObjects(cluster_);
+TEST_F(LastCopyTest, AnUnreportedLossKeepsTheVolume) {
   cluster_.spec.brokers = 3;
   topology_.Broker(3).has_unreported_losses = true;
   EXPECT_THAT(Settle(), testing::HasSubstr("has yet to report a suspected loss"));
@@ -101,9 +100,9 @@ TEST_F(UnverifiedCopiesTest, AnUnreportedLossKeepsTheVolumeWithoutObjectStorage)
   EXPECT_TRUE(lost_volume_);
 }
 
-TEST_F(UnverifiedCopiesTest, AStoppedBrokerKeepsItsReportUntilItIsFenced) {
+TEST_F(LastCopyTest, AStoppedBrokerKeepsItsReportUntilItIsFenced) {
   cluster_.spec.brokers = 3;
-  Report(0);
+  Report(false);
   Settle();
   topology_.Broker(3) = {.id = NodeId(3), .silent = true};
   EXPECT_EQ(ComputeMembership(cluster_, live_, &*topology_).Find(3)->removal, resources::Removal::kStopping);
@@ -111,19 +110,7 @@ TEST_F(UnverifiedCopiesTest, AStoppedBrokerKeepsItsReportUntilItIsFenced) {
   EXPECT_EQ(ComputeMembership(cluster_, live_, &*topology_).Find(3)->removal, resources::Removal::kDraining);
 }
 
-TEST_F(UnverifiedCopiesTest, ABrokerThatNeverReportsIsRemovedButKeepsItsVolume) {
-  cluster_.spec.brokers = 3;
-  GoDown();
-  Settle();
-  topology_->brokers.pop_back();
-  EXPECT_THAT(Settle(), testing::HasSubstr("delete its claims if their data is not needed"));
-  EXPECT_TRUE(ComputeMembership(cluster_, live_, &*topology_).leaving.empty());
-  EXPECT_FALSE(lost_volume_);
-}
-
-TEST_F(UnverifiedCopiesTest, AnUnacknowledgedLossKeepsTheVolumeButDoesNotDelayTheRemoval) {
-  cluster_.spec.object_storage.reset();
-  live_ = ConvergedObjects(cluster_);
+TEST_F(LastCopyTest, AnUnacknowledgedLossKeepsTheVolumeButDoesNotDelayTheRemoval) {
   cluster_.spec.brokers = 3;
   topology_->has_losses = true;
   topology_.Broker(3).failed_directories = {"/second"};
@@ -136,9 +123,9 @@ TEST_F(UnverifiedCopiesTest, AnUnacknowledgedLossKeepsTheVolumeButDoesNotDelayTh
   EXPECT_FALSE(lost_volume_);
 }
 
-TEST_F(UnverifiedCopiesTest, ARemovalEndsOnlyWhenTheLossesCanBeRead) {
+TEST_F(LastCopyTest, ARemovalEndsOnlyWhenTheLossesCanBeRead) {
   cluster_.spec.brokers = 3;
-  Report(0);
+  Report(false);
   Settle();
   topology_->brokers.pop_back();
   topology_->has_losses = std::nullopt;
@@ -149,21 +136,18 @@ TEST_F(UnverifiedCopiesTest, ARemovalEndsOnlyWhenTheLossesCanBeRead) {
   EXPECT_TRUE(lost_volume_);
 }
 
-TEST_F(UnverifiedCopiesTest, AReplacementNeedsAReportFromAfterTheDrain) {
+TEST_F(LastCopyTest, AReplacementWaitsUntilTheBrokerWithdrawsItsReport) {
   RequestNewVolumes();
   topology_.Topic("late", {{3}});
-  Report(0);
+  Report(false);
   Settle();
   EXPECT_EQ(RestartBlocker(), "the volumes of broker 3 are being replaced");
   topology_->partitions.pop_back();
-  GoDown();
-  EXPECT_THAT(Settle(), testing::HasSubstr("remove the annotation dohle.dev/unverified-copies"));
-  topology_.Broker(3).fenced = false;
-  Report(1);
-  EXPECT_THAT(Settle(), testing::ContainsRegex("has not reported.*see its log"));
+  Report(true);
+  EXPECT_THAT(Settle(), testing::ContainsRegex("may have the last copy.*see its log"));
   EXPECT_EQ(RestartBlocker(), "");
   EXPECT_FALSE(lost_volume_);
-  Report(0);
+  Report(false);
   Settle();
   GoDown();
   topology_.SetLag(3, 60'000);
@@ -171,39 +155,17 @@ TEST_F(UnverifiedCopiesTest, AReplacementNeedsAReportFromAfterTheDrain) {
   EXPECT_TRUE(lost_volume_);
 }
 
-TEST_F(UnverifiedCopiesTest, ABrokerThatCrashesAfterADrainWithoutAReportKeepsItsVolume) {
-  RequestNewVolumes();
-  Settle();
-  GoDown();
-  topology_.SetLag(3, 60'000);
-  EXPECT_THAT(Settle(), testing::HasSubstr("remove the annotation dohle.dev/unverified-copies"));
-  EXPECT_FALSE(lost_volume_);
-}
-
-TEST_F(UnverifiedCopiesTest, CopiesFromBalancingCountWhenABrokerIsGivenUp) {
-  Report(1);
+TEST_F(LastCopyTest, TheLastReportCountsWhenABrokerIsGivenUp) {
+  Report(true);
   Settle();
   GoDown();
   topology_.SetLag(3, 60'000);
   RequestNewVolumes();
-  EXPECT_THAT(Settle(), testing::HasSubstr("remove the annotation dohle.dev/unverified-copies"));
+  EXPECT_THAT(Settle(), testing::HasSubstr("remove the annotation dohle.dev/last-copy"));
   EXPECT_FALSE(lost_volume_);
 }
 
-TEST_F(UnverifiedCopiesTest, AnOldReportWithoutCopiesCountsOnlyIfNoReplicaHasLeftSince) {
-  Report(0);
-  Settle();
-  GoDown();
-  topology_.SetLag(3, 60'000);
-  RequestNewVolumes();
-  EXPECT_THAT(Settle(), testing::HasSubstr("remove the annotation dohle.dev/unverified-copies"));
-  EXPECT_FALSE(lost_volume_);
-  topology_.Broker(3).kept_replicas = true;
-  Settle();
-  EXPECT_TRUE(lost_volume_);
-}
-
-TEST_F(UnverifiedCopiesTest, TheUserCanStillGiveUpABrokerThatWasNotDrained) {
+TEST_F(LastCopyTest, TheUserCanStillGiveUpABrokerThatWasNotDrained) {
   GoDown();
   topology_.SetLag(3, 60'000);
   RequestNewVolumes();
