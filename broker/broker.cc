@@ -311,7 +311,7 @@ void Broker::Parts::MakeComponents() {
         security.controller_env(),
         ArchivePlane::Components{live_config, *metadata_log, data->partitions(),
                                  data->replicas().directories(), *store, registry, private_services,
-                                 control->isr_updates, data->losses(), data->repairer(), data->replication()},
+                                 control->isr_updates, data->losses(), data->repairer()},
         cluster_id);
   }
   const bool has_backup = archive_plane != nullptr && config().dohle_backup_enable;

@@ -8,7 +8,6 @@
 #include "broker/storage/files/own_files.h"
 #include "broker/storage/files/partition_directory.h"
 #include "broker/storage/set_aside.h"
-#include "broker/storage/unverified_copy.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::replica {
@@ -155,7 +154,6 @@ Status LogDisposal::RemoveExpiredIn(const storage::LogDirectory& directory, int6
     const auto name = storage::ParsePartitionDirectoryName(entry.name);
     if (!name || name->kind != storage::PartitionDirectoryKind::kStray) continue;
     const std::string path = env::JoinPath(directory.path(), entry.name);
-    if (env_.file_system.Exists(env::JoinPath(path, storage::kUnverifiedFile))) continue;
     const SetAsideFacts facts = Examine(path, space_is_low, now_ms);
     if (MayRemoveSetAside(facts)) {
       log::Info("replica", "Removing {}, whose records were set aside {} ms ago.", path, *facts.age_ms);

@@ -8,7 +8,6 @@
 #include "broker/metadata/replica_sync.h"
 #include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/set_aside.h"
-#include "broker/storage/unverified_copy.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 
@@ -129,17 +128,17 @@ bool RemainingReplicasMayBeUnsynced(const metadata::MetadataUpdate& update, cons
   return !replaced && metadata::MayRemoveReplicasAtOnce(*update.after);
 }
 
-// Sets the renamed log of a reassigned replica aside if its replacement is not known to be durable and intact, and returns true in
-// that case. Otherwise, it only marks the log, so that the start after a crash sets it aside. Blocks.
+// Sets the renamed log of a reassigned replica aside if its replacement is not known to be durable and intact, and
+// returns true in that case. Otherwise, it only marks the log, so that the start after a crash sets it aside. Blocks.
 bool KeepReassignedLog(storage::Log& log, bool others_unsynced, bool may_predate_crash) {
-  if (!storage::MarkSetAside(log.file_system(), log.directory()).ok()) return false;
-  const bool unsynced = log.size_bytes() > 0 && others_unsynced;
-  // The remaining replicas may have skipped or dropped the uploaded segments long ago.
-  const bool unverified = log.size_bytes() > 0 && log.tiered();
-  // Without that mark, the directory stays for seven days.
-  if (unverified) (void)storage::MarkUnverified(log, log.directory(), log.archived_end());
-  return (unsynced || unverified || may_predate_crash) &&
-         storage::KeepIfMarked(log.file_system(), log.directory());
+  // A full disk can prevent the mark, and the next start would then delete the log unchecked.
+  const bool marked = storage::MarkSetAside(log.file_system(), log.directory()).ok();
+  // The remaining replicas have skipped or dropped uploaded segments only after a verification of their objects. That
+  // is the evidence for deleting this copy, unless one of the objects may have failed since.
+  const bool in_doubt = others_unsynced || !marked || storage::HoldsUnusableUpload(log).value_or(true);
+  const bool keep = (in_doubt && log.size_bytes() > 0) || (may_predate_crash && marked);
+  if (keep) storage::KeepDeletedLog(log.file_system(), log.directory());
+  return keep;
 }
 
 // Syncs the directories that hold the marks or the new names of reassigned replicas. Blocks.

@@ -8,8 +8,9 @@
 #include <vector>
 
 #include "broker/metadata/replica_sync.h"
+#include "broker/replica/testing/fake_uploads.h"
 #include "broker/replica/testing/test_replica_set.h"
-#include "broker/storage/unverified_copy.h"
+#include "broker/storage/tiered/tier_state.h"
 #include "lib/base/testing/test_sanitized.h"
 #include "tests/support/processor_time.h"
 
@@ -409,20 +410,25 @@ TEST_F(ReplicaSetTest, AReplicaThatApacheKafkasControllerRemovesIsSetAside) {
   EXPECT_EQ(Directories(), (Names{"t-0-stray", "t-1-delete"}));
 }
 
-TEST_F(ReplicaSetTest, ATieredReplicaThatMovesKeepsItsSegmentsForTheirVerification) {
+TEST_F(ReplicaSetTest, ATieredReplicaIsALastCopyOnlyIfItHasTheRecordsOfAnUnusableObject) {
   config_.remote_storage_enable = config_.has_object_storage = true;
   Stop();
   Start();
   Publish(true);
-  Assign(0, {kSelf}, kSelf);
+  for (int i = 0; i < 2; ++i) Assign(i, {kSelf}, kSelf);
   Publish();
-  Append(0);
-  Assign(0, {kTwo}, kTwo);
+  for (int i = 0; i < 2; ++i) Append(i);
+  const auto listen = [](storage::Log& log, Offset) {
+    log.tier().listener =
+        std::make_shared<FakeUploads>(/*unusable=*/log.partition().partition == PartitionIndex(0));
+    return OkStatus();
+  };
+  EXPECT_EQ(Run(replicas_->disposal().CountLastCopies()), 2) << "the catalog is not known yet";
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(Run(Find(i)->WithLog(listen)), OkStatus());
+  EXPECT_EQ(Run(replicas_->disposal().CountLastCopies()), 1);
+  for (int i = 0; i < 2; ++i) Assign(i, {kTwo}, kTwo);
   Publish();
-  const auto copies = storage::ListUnverifiedCopies(directory_.file_system(), Path()).value();
-  ASSERT_EQ(copies.size(), 1u);
-  EXPECT_EQ(copies[0].topic_id, kTopic);
-  EXPECT_EQ(copies[0].segments.at(0).end_offset, Offset(3));
+  EXPECT_EQ(Directories(), (Names{"t-0-stray", "t-1-delete"}));
 }
 
 }  // namespace

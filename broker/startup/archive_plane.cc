@@ -74,14 +74,6 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
     return metadata::LossesOf(*cache.Current(), topic, partition);
   };
   options.report_loss = components.losses.sink();
-  options.may_be_outdated = components.replication.may_be_outdated;
-  options.log_directories = [this, &directories = components.directories] {
-    std::vector<std::string> paths = config_.log_dirs;
-    const auto offline = directories.offline();
-    std::erase_if(paths,
-                  [&](const std::string& path) { return std::ranges::count(offline->paths, path) > 0; });
-    return paths;
-  };
   tiering_.emplace(std::move(options), env, components.partitions, catalog_, *store_, *reader_);
   archive::RefillerOptions refilling{config_.node_id, tiering_->options(),
                                      std::bind_front(&archive::Tiering::SetRefillProblem, &*tiering_),

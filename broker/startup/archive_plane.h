@@ -43,7 +43,6 @@ class ArchivePlane {
     replica::IsrUpdates& isr_updates;  // It must be stopped before Join().
     replica::LossWatcher& losses;
     replica::ReplicaRepairer& repairer;
-    const replica::ReplicationContext& replication;
   };
 
   // `env` connects to the controllers, and must outlive this object.

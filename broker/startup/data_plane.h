@@ -42,7 +42,6 @@ class DataPlane {
   DataPlane(env::Env& env, Components components, const Uuid& incarnation_id);
 
   const replica::PartitionRegistry& partitions() const { return partitions_; }
-  const replica::ReplicationContext& replication() const { return replication_; }
   replica::ReplicaSet& replicas() { return *replicas_; }
   replica::ReplicaFetchers& fetchers() { return *fetchers_; }
   replica::MaintenanceScheduler& maintenance() { return *maintenance_; }

@@ -1,7 +1,7 @@
 dohle_library(broker_storage
   SRCS batch_validator.cc flush_schedule.cc key_scan.cc log.cc log_config.cc log_loader.cc log_manifest.cc log_reader.cc
        lost_segments.cc old_messages.cc partition_listing.cc retention.cc segment_recovery.cc set_aside.cc
-       gap_filling.cc local_retention.cc remote_boundary.cc segment_transfer.cc timestamp_search.cc unverified_copy.cc
+       gap_filling.cc local_retention.cc remote_boundary.cc segment_transfer.cc timestamp_search.cc
        compaction/batch_cleaner.cc compaction/cleaning_plan.cc compaction/log_cleaner.cc
        compaction/offset_map.cc
        files/checkpoint_file.cc files/damage.cc files/flush_plan.cc files/partition_directory.cc

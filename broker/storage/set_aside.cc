@@ -5,7 +5,6 @@
 
 #include "broker/storage/files/own_files.h"
 #include "broker/storage/tiered/tier_state.h"
-#include "broker/storage/unverified_copy.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -100,7 +99,6 @@ Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
   std::vector<Offset> moved;
   const bool uploaded = high_watermark == kNoOffset;
   Status status = CreateSetAsideDirectory(log.file_system(), directory);
-  if (status.ok() && uploaded) status = MarkUnverified(log, directory, end);
   if (status.ok()) status = FillSetAside(log, from, directory, moved);
   if (status.ok() && !uploaded) {
     status =
@@ -109,10 +107,12 @@ Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
   }
   if (status.ok()) status = truncate();
   if (status.ok() && uploaded) {
-    // This lets the verification begin. After a failure or a crash, the search for losses settles the directory.
+    // After a failure or a crash, the search for losses settles the directory.
     (void)SettleSetAside(log.file_system(), directory);
-    log::Info("storage", "The offsets {} to {} of {} stay in {} until their objects are verified.",
-              start.value(), end.value() - 1, ToString(log.partition()), directory);
+    log::Warning(
+        "storage",
+        "The offsets {} to {} of {} stay in {} for seven days, because their objects may be unusable.",
+        start.value(), end.value() - 1, ToString(log.partition()), directory);
     return status;
   }
   if (status.ok()) {

@@ -36,7 +36,7 @@ std::optional<bool> HoldsUnusableUpload(Log& log);
 // result of `truncate`. The caller must be in the lane of the log.
 //
 // A `high_watermark` of kNoOffset means that the object store should have all records of the log too. The directory is
-// then no loss, but an UnverifiedCopy.
+// then only a precaution, and does not count as a loss.
 Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
                            absl::FunctionRef<Status()> truncate);
 

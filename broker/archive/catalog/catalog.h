@@ -83,7 +83,7 @@ struct LogChange {
   std::vector<storage::EpochStart> epochs;  // The leader epochs of the records in `append`.
   std::vector<uint64_t> release;            // The nonces of the chunks to remove from ArchivedLog::set_aside.
   // The nonce of an unusable chunk. If it is set, `append` replaces the last or all records of that chunk, and the
-  // other steps and `expected_sequence` are ignored. Any broker may propose this, because no record changes.
+  // other steps and `expected_sequence` are ignored. Any replica may propose this, because no record changes.
   std::optional<uint64_t> replaces;
 };
 

@@ -201,10 +201,10 @@ std::vector<TopicId> DeletedTopics(const JournalState& state, const metadata::Me
 Status CheckProposer(const metadata::MetadataImage& image, NodeId broker, const LogChange& change) {
   const metadata::TopicImage* topic = image.topics.Find(change.partition.topic_id);
   const auto* partition = topic == nullptr ? nullptr : topic->Partition(change.partition.index);
-  // A former replica may have set the last copy of the records aside.
-  if (change.replaces)
-    return partition != nullptr ? OkStatus()
-                                : MakeStatus(StatusCode::kAborted, "The partition no longer exists.");
+  if (change.replaces) {
+    if (partition != nullptr && std::ranges::count(partition->replicas, broker) > 0) return OkStatus();
+    return MakeStatus(StatusCode::kAborted, "Broker {} has no replica of the partition.", broker.value());
+  }
   // Followers with newer metadata than their leader may already have dropped the records again.
   if (topic != nullptr && change.truncate_to && !change.set_aside && controller::IsTiered(image, topic->name))
     return MakeStatus(StatusCode::kAborted, "The topic is tiered again, so its archived records are kept.");

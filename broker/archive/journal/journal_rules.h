@@ -63,8 +63,8 @@ Status CheckAllBrokersRead(const metadata::MetadataImage& image);
 std::vector<TopicId> DeletedTopics(const JournalState& state, const metadata::MetadataImage& image);
 
 // Returns kAborted unless `broker` leads the partition in the leader epoch of `change`. It also refuses
-// to truncate the log of a tiered topic without setting its chunks aside. Any broker may replace a chunk of an
-// existing partition.
+// to truncate the log of a tiered topic without setting its chunks aside. The replacement of a chunk only needs
+// `broker` to be a replica.
 Status CheckProposer(const metadata::MetadataImage& image, NodeId broker, const LogChange& change);
 
 }  // namespace dohle::archive

@@ -557,7 +557,7 @@ TEST_F(JournalTest, AnyReplicaMayReplaceAChunkButOnlyAnUnusableOne) {
   };
   auto& partitions = image().topics.by_id.FindMutable(kFirst.topic_id)->partitions;
   partitions.FindMutable(kFirst.index)->leader = NodeId(2);
-  partitions.FindMutable(kFirst.index)->replicas = {NodeId(2)};
+  partitions.FindMutable(kFirst.index)->replicas = {NodeId(2), kLeader};
   EXPECT_EQ(replace(0, 10), StatusCode::kAborted);
   objects_.erase(Key(upload));
   Wait(30);

@@ -267,24 +267,6 @@ env::Task<StatusOr<ReusedObjects>> FindReusedObjects(object_store::ObjectStore& 
   co_return reused;
 }
 
-env::Task<StatusOr<ChunkComparison>> CompareWithSegments(WorkerContext& context, PartitionId id,
-                                                         const Chunk& chunk,
-                                                         std::vector<storage::SegmentExport> segments,
-                                                         Offset end) {
-  DOHLE_CHECK(end <= chunk.end_offset);
-  PieceComparer comparer{
-      context.env.blocking_pool, std::move(segments), {end, std::nullopt}, chunk.base_offset};
-  const StoredObject object{id, chunk};
-  const ChunkVisitor visit = [&comparer](std::string_view piece) { return comparer.Add(piece); };
-  const ObjectVerdict verdict =
-      co_await context.checks.Run(CheckObject(context.store, object, /*full=*/true, &visit));
-  if (verdict.unusable()) context.catalog.Suspect(object.id());
-  // A difference counts only now that the checksum has confirmed the compared bytes.
-  if (!verdict.status.ok()) co_return verdict.status;
-  if (!comparer.error.ok()) co_return Status(StatusCode::kInternal, comparer.error.message());
-  co_return comparer.result;
-}
-
 env::Task<StatusOr<ChunkComparison>> CompareWithReplica(WorkerContext& context, replica::Partition& partition,
                                                         const Chunk& chunk) {
   const StatusOr<replica::ObservedLog> log = co_await replica::ObserveLog(partition);
@@ -302,7 +284,17 @@ env::Task<StatusOr<ChunkComparison>> CompareWithReplica(WorkerContext& context, 
     segments.push_back(*std::move(exported));
   }
   const PartitionId id{partition.topic_id(), partition.name().partition};
-  co_return co_await CompareWithSegments(context, id, chunk, std::move(segments), end);
+  PieceComparer comparer{
+      context.env.blocking_pool, std::move(segments), {end, std::nullopt}, chunk.base_offset};
+  const StoredObject object{id, chunk};
+  const ChunkVisitor visit = [&comparer](std::string_view piece) { return comparer.Add(piece); };
+  const ObjectVerdict verdict =
+      co_await context.checks.Run(CheckObject(context.store, object, /*full=*/true, &visit));
+  if (verdict.unusable()) context.catalog.Suspect(object.id());
+  // A difference counts only now that the checksum has confirmed the compared bytes.
+  if (!verdict.status.ok()) co_return verdict.status;
+  if (!comparer.error.ok()) co_return Status(StatusCode::kInternal, comparer.error.message());
+  co_return comparer.result;
 }
 
 }  // namespace dohle::archive

@@ -45,14 +45,8 @@ env::Task<StatusOr<ReusedObjects>> FindReusedObjects(object_store::ObjectStore& 
                                                      replica::Partition& partition,
                                                      const ArchivedLog& archived, const BackupLog& backup);
 
-// Verifies all of `chunk`, and compares its records below `end` with `segments`, which are sorted. It returns the
-// errors of CheckObject(), and reports an unusable object to the catalog.
-env::Task<StatusOr<ChunkComparison>> CompareWithSegments(WorkerContext& context, PartitionId id,
-                                                         const Chunk& chunk,
-                                                         std::vector<storage::SegmentExport> segments,
-                                                         Offset end);
-
-// Does the same with the closed segments of `partition`, as far as their leader epochs agree with the archive.
+// Verifies all of `chunk`, and compares its records with the closed segments of `partition`, as far as their leader
+// epochs agree with the archive. It returns the errors of CheckObject(), and reports an unusable object to the catalog.
 env::Task<StatusOr<ChunkComparison>> CompareWithReplica(WorkerContext& context, replica::Partition& partition,
                                                         const Chunk& chunk);
 

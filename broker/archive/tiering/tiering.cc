@@ -2,7 +2,6 @@
 
 #include <map>
 
-#include "broker/archive/tiering/copy_verifier.h"
 #include "broker/archive/tiering/partition_worker.h"
 #include "lib/env/time_slice.h"
 
@@ -13,7 +12,6 @@ namespace {
 constexpr absl::Duration kWorkerPollInterval = absl::Milliseconds(500);
 // This pause for each worker bounds the CPU time of the polls, however often they are requested.
 constexpr absl::Duration kPausePerWorker = absl::Microseconds(20);
-constexpr absl::Duration kCopySearchInterval = absl::Seconds(5);
 
 }  // namespace
 
@@ -24,14 +22,6 @@ struct Tiering::Driver {
       context.catalog.SetRecordsMissing(context.metrics.records_missing());
       co_await context.stop.SleepFor(kPausePerWorker * std::ssize(workers));
       co_await context.wake->WaitFor(std::min(kWorkerPollInterval, context.options.retention_interval));
-    }
-  }
-
-  env::Task<void> VerifyCopies(env::RunningTasks::Hold) {
-    CopyVerifier verifier(context, latest_metadata);
-    while (!context.stop.stopped()) {
-      const bool stopped = co_await context.stop.SleepFor(kCopySearchInterval);
-      if (!stopped && has_metadata) co_await verifier.VerifyAll();
     }
   }
 
@@ -78,7 +68,6 @@ struct Tiering::Driver {
   const replica::PartitionRegistry& partitions;
   metadata::MetadataCache latest_metadata;
   std::atomic<bool> metadata_changed{false};
-  std::atomic<bool> has_metadata{false};
   // Only Run() uses the members below.
   std::shared_ptr<const Catalog> catalog;
   std::map<PartitionId, std::shared_ptr<PartitionWorker>> workers;
@@ -93,8 +82,6 @@ Tiering::~Tiering() = default;
 void Tiering::Start() {
   WorkerContext& context = driver_->context;
   env::Spawn(*context.env.executors.front(), driver_->Run(context.running.Take()));
-  if (context.options.log_directories)
-    env::Spawn(*context.env.executors.front(), driver_->VerifyCopies(context.running.Take()));
 }
 
 env::Task<void> Tiering::Stop() {
@@ -107,7 +94,7 @@ env::Task<void> Tiering::Stop() {
 
 env::Task<void> Tiering::Publish(const metadata::MetadataUpdate& update) {
   driver_->latest_metadata.Set(update.after);
-  driver_->metadata_changed = driver_->has_metadata = true;
+  driver_->metadata_changed = true;
   driver_->context.wake->Notify();
   co_return;
 }

@@ -26,10 +26,6 @@ struct TieringOptions {
   // and do not expire until their loss is acknowledged. Either both are null or neither is.
   std::function<std::vector<kafka::Loss>(const TopicId&, PartitionIndex)> stored_losses;
   kafka::LossSink report_loss;
-  // Returns the paths of the online log directories, in which replicas may have set segments aside. It may be null.
-  std::function<std::vector<std::string>()> log_directories;
-  // Returns true if the broker's metadata may lack recent changes, such as a loss of records.
-  std::function<bool()> may_be_outdated = [] { return false; };
 };
 
 }  // namespace dohle::archive

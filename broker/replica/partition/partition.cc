@@ -38,7 +38,7 @@ Partition::Partition(NodeId node_id, storage::LoadedLog loaded, Offset high_wate
       role_(node_id, local_, ContextOrDefault(replication)),
       flusher_(local_, role_, std::move(flush_times)),
       future_replica_(local_, role_, flusher_, listener),
-      follower_(local_, role_, flusher_, future_replica_) {
+      follower_(topic_id_, local_, role_, flusher_, future_replica_) {
   ConfigureKeyGate(config());
 }
 

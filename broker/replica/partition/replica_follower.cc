@@ -296,9 +296,14 @@ env::Task<Status> ReplicaFollower::StartAfter(LeaderEpoch leader_epoch, const st
     if (diverged || prefix.end_offset > log.log_end_offset()) {
       future_replica_.InvalidateFrom(Offset(0));
       const auto remove = [&] { return log.RestartAfter(prefix); };
-      // This replica has not verified the chunks that replace its segments, and may have their last copy.
-      const bool unverified =
+      // The leader has verified the objects that replace these segments. That is no evidence if one is known to have
+      // failed since, or if a leader that was elected without this replica has adopted them from the bucket, which
+      // implies a listed loss.
+      const bool has_uploads =
           !diverged && !prefix.empty() && log.size_bytes() > 0 && log.log_end_offset() > prefix.start_offset;
+      const bool unverified = has_uploads && (storage::HoldsUnusableUpload(log).value_or(false) ||
+                                              role_.context().has_loss_since(
+                                                  topic_id_, local_.name().partition, log.latest_epoch()));
       DOHLE_RETURN_IF_ERROR(unverified ? storage::SetAsideAndTruncate(log, /*from=*/kNoOffset,
                                                                       /*high_watermark=*/kNoOffset, remove)
                                        : RemoveRecords(diverged ? Offset(0) : prefix.end_offset, remove));

@@ -38,10 +38,11 @@ enum class FetchOwner : uint64_t { kUnchecked = 0 };
 
 class ReplicaFollower {
  public:
-  // The arguments must outlive the object.
-  ReplicaFollower(LocalLog& local, const ReplicaRole& role, LogFlusher& flusher,
+  // The last four arguments must outlive the object.
+  ReplicaFollower(const TopicId& topic_id, LocalLog& local, const ReplicaRole& role, LogFlusher& flusher,
                   FutureReplica& future_replica)
-      : local_(local),
+      : topic_id_(topic_id),
+        local_(local),
         role_(role),
         flusher_(flusher),
         future_replica_(future_replica),
@@ -123,6 +124,7 @@ class ReplicaFollower {
   // committed. It runs within Truncate().
   Status RemoveRecords(Offset from, absl::FunctionRef<Status()> remove);
 
+  const TopicId topic_id_;
   LocalLog& local_;
   const ReplicaRole& role_;
   LogFlusher& flusher_;

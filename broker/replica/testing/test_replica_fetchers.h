@@ -118,8 +118,9 @@ class ReplicaFetchersTest : public testing::Test {
       loaded.directory_id = DirectoryOf(partition);
       loaded.log = OpenLog(follower_node_, partition);
       logs_[partition] = loaded.log.get();
-      replica = std::make_shared<Partition>(kSelf, std::move(loaded), Offset(0),
-                                            follower_node_.env().blocking_pool);
+      replica =
+          std::make_shared<Partition>(kSelf, std::move(loaded), Offset(0), follower_node_.env().blocking_pool,
+                                      storage::FlushTimes{}, nullptr, &context_);
     }
     return replica;
   }
@@ -185,6 +186,7 @@ class ReplicaFetchersTest : public testing::Test {
                                                             {NodeId(3), env::Endpoint{"other", kPort}}};
   std::map<int32_t, std::unique_ptr<storage::Log>> leader_logs_;
   std::map<int32_t, storage::Log*> logs_;  // The follower's logs, which the partitions own.
+  ReplicationContext context_;
   std::map<int32_t, std::shared_ptr<Partition>> partitions_;
   FetcherOptions options_;
   metrics::Registry registry_;

@@ -1,8 +1,9 @@
 // Tests the follower's side. tiered_log_test.cc tests the leader's.
 #include "broker/replica/tiered/starting_state.h"
 
+#include "broker/replica/testing/fake_uploads.h"
 #include "broker/replica/testing/test_replica_fetchers.h"
-#include "broker/storage/set_aside.h"
+#include "broker/storage/tiered/tier_state.h"
 
 namespace dohle::replica {
 namespace {
@@ -34,6 +35,19 @@ class StartingStateTest : public ReplicaFetchersTest {
     EXPECT_EQ(logs_[0]->epochs().entries(), source_.epochs().entries());
     EXPECT_TRUE(logs_[0]->KnowsProducer(ProducerId(7)));
   }
+  // Lets the leader drop records that the follower lacks, and returns the number of the follower's stray directories.
+  int64_t CountSetAsideAfterReturn() {
+    Tier(/*skips=*/false);
+    Follow({0}, 3);
+    ExpectLocalStart(0);
+    AppendTo(Lead(0, 3), LeaderEpoch(3), 10);
+    EXPECT_TRUE(source_.Roll(0).ok());
+    AppendTo(Lead(0, 3), LeaderEpoch(3), 10);
+    EXPECT_TRUE(source_.DropSegmentsBelow(Offset(50)).ok());
+    ExpectLocalStart(50);
+    const std::vector<env::DirectoryEntry> entries = follower_node_.env().file_system.List("/data").value();
+    return std::ranges::count_if(entries, [](const auto& entry) { return entry.name.ends_with("-stray"); });
+  }
 
   storage::Log& source_ = Lead(0);
 };
@@ -62,18 +76,21 @@ TEST_F(StartingStateTest, EmptyFollowerWaitsForTheUploadWithoutDelayingOtherPart
   ExpectLocalStart(30);
 }
 
-TEST_F(StartingStateTest, AReturningFollowerKeepsItsUnverifiedSegments) {
-  Tier(/*skips=*/false);
-  Follow({0}, 3);
-  ExpectLocalStart(0);
-  AppendTo(Lead(0, 3), LeaderEpoch(3), 10);
-  ASSERT_TRUE(source_.Roll(0).ok());
-  AppendTo(Lead(0, 3), LeaderEpoch(3), 10);
-  ASSERT_TRUE(source_.DropSegmentsBelow(Offset(50)).ok());
-  ExpectLocalStart(50);
-  const std::vector<env::DirectoryEntry> entries = follower_node_.env().file_system.List("/data").value();
-  EXPECT_EQ(std::ranges::count_if(entries, [](const auto& entry) { return entry.name.ends_with("-stray"); }),
-            1);
+TEST_F(StartingStateTest, AReturningFollowerDeletesTheSegmentsWhoseObjectsItsLeaderHasVerified) {
+  EXPECT_EQ(CountSetAsideAfterReturn(), 0);
+}
+
+TEST_F(StartingStateTest, AReturningFollowerKeepsTheRecordsOfAnUnusableObject) {
+  Replica(0);
+  logs_[0]->tier().listener = std::make_shared<FakeUploads>(/*unusable=*/true);
+  EXPECT_EQ(CountSetAsideAfterReturn(), 1);
+}
+
+TEST_F(StartingStateTest, AReturningFollowerKeepsItsSegmentsIfThePartitionHasLostRecords) {
+  context_.has_loss_since = [](const TopicId&, PartitionIndex, LeaderEpoch epoch) {
+    return epoch <= LeaderEpoch(3);
+  };
+  EXPECT_EQ(CountSetAsideAfterReturn(), 1);
 }
 
 TEST_F(StartingStateTest, FollowerCopiesEverythingDuringARecall) {

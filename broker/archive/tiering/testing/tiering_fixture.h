@@ -175,7 +175,6 @@ class TieringTest : public replica::LeadTest {
   const TopicId topic_id_{0, 7};
   const PartitionId id_{topic_id_, PartitionIndex(0)};
   double copy_rate_ = -1;
-  bool outdated_ = false;
   std::vector<bool> archived_at_checkpoints_;
   metrics::Registry registry_;
   object_store::SimBucket bucket_{world_};
@@ -190,9 +189,7 @@ class TieringTest : public replica::LeadTest {
                     .copy_rate = [this] { return copy_rate_; },
                     .write_checkpoints = [this] { return WriteCheckpoints(); },
                     .stored_losses = [this](const TopicId&, PartitionIndex) { return losses_; },
-                    .report_loss = [this](kafka::Loss loss) { losses_.push_back(std::move(loss)); },
-                    .log_directories = [] { return std::vector<std::string>{"/data-0"}; },
-                    .may_be_outdated = [this] { return outdated_; }},
+                    .report_loss = [this](kafka::Loss loss) { losses_.push_back(std::move(loss)); }},
                    node_.env(),
                    partitions_,
                    catalog_,
