@@ -405,7 +405,9 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddFetchApi(
       table, {config(), partitions, cache, *fetch_sessions, data->replicas().leader_quota(), server_metrics,
               topic_metrics, waiting, env.clock, live_config, &progress, &grown_topic_readers});
-  server::AddLogOffsetApis(table, partitions, record_workers, env.clock, live_config);
+  server::AddLogOffsetApis(
+      table, partitions, record_workers, env.clock, live_config,
+      std::bind_front(&replica::LogDirectories::WriteCheckpoints, &data->replicas().directories()));
   server::AddLogDirApis(table, data->replicas(), live_config, cache, data->losses());
   server::AddProducerApis(table, control->producer_ids, transactions->coordinator(), partitions);
   server::AddTransactionApis(table, transactions->coordinator(), group_plane->groups, config(), cache);

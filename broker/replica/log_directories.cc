@@ -147,13 +147,24 @@ env::Task<Status> LogDirectories::WriteCheckpoints(std::optional<DirectoryId> on
   const auto concerned = [&only](const Partition& partition) {
     return !only || *only == partition.directory_id() || partition.future_replica().active();
   };
+  // Each entry is a partition and the index of its current log in `checkpoints`.
+  std::vector<std::pair<std::shared_ptr<Partition>, size_t>> collected;
   for (const auto& partition : partitions_.Filter(concerned)) {
     std::vector<storage::PartitionCheckpoint> own = co_await partition->Checkpoints();
+    if (!own.empty()) collected.emplace_back(partition, checkpoints.size());
     std::ranges::move(own, std::back_inserter(checkpoints));
   }
   env::LaneGuard in_lane = co_await lane_.Enter();
   const auto failures = co_await OnIoThread(env_.blocking_pool,
                                             [&] { return logs_.WriteCheckpoints(checkpoints, turn, only); });
+  for (const auto& [partition, index] : collected) {
+    const storage::PartitionCheckpoint& entry = checkpoints[index];
+    const DirectoryId& id = entry.directory_id;
+    if (only.value_or(id) != id || failures.contains(id) || IsOffline(id)) continue;
+    DOHLE_CHECK(!entry.inventory.segments.empty());
+    const Offset log_start = entry.log_start_offset.value_or(entry.inventory.segments.front().base_offset);
+    partition->local_log().OnCheckpointWritten(turn, log_start);
+  }
   for (const auto& [directory, failure] : failures) {
     if (env::IsDeviceFailure(failure)) env::Spawn(*env_.executors.front(), TakeOffline(directory, failure));
   }
@@ -169,9 +180,11 @@ env::Task<bool> LogDirectories::TryWriteCheckpoints() {
 env::Task<void> LogDirectories::WriteRequestedCheckpoints() {
   // Retention raises some start all the time, and a write visits every log, so the pause grows with their number.
   constexpr absl::Duration kPauseForEachLog = absl::Milliseconds(4);
+  // The leader of a partition may be waiting for this write before it responds to a DeleteRecords request.
+  constexpr absl::Duration kMaxPause = absl::Seconds(5);
   const env::MonotonicTime now = env_.clock.Now();
   const bool new_starts = now >= next_write_of_starts_ && has_new_starts_.exchange(false);
-  if (new_starts) next_write_of_starts_ = now + kPauseForEachLog * partitions_.size();
+  if (new_starts) next_write_of_starts_ = now + std::min(kPauseForEachLog * partitions_.size(), kMaxPause);
   // The periodic checkpoint repeats a write that fails.
   if (has_first_records_.exchange(false) || new_starts) co_await TryWriteCheckpoints();
 }

@@ -75,7 +75,7 @@ class LogDirectories : public StorageListener {
 
   // Writes the current recovery points, log start offsets, high watermarks and cleaner offsets to all log
   // directories, or only to the directory `only`. A failure does not affect the other directories. Returns
-  // the first error.
+  // the first error. It updates LocalLog::stored_log_start().
   env::Task<Status> WriteCheckpoints(std::optional<DirectoryId> only = std::nullopt);
   // Writes the checkpoints of all directories. Logs a failure, and returns false in that case.
   env::Task<bool> TryWriteCheckpoints();

@@ -61,6 +61,27 @@ TEST_F(ReplicaCheckpointsTest, RecreatedTopicInheritsNoCheckpoints) {
   EXPECT_EQ(Summary(0, kAgain).log_end_offset, Offset(3));
 }
 
+TEST_F(ReplicaCheckpointsTest, AFollowerReportsItsLogStartOnlyAfterItIsStored) {
+  Publish(true);
+  Assign(0, {kSelf}, kSelf);
+  Publish();
+  Append(0);
+  ASSERT_TRUE(Run(Find(0)->DeleteRecordsBefore(Offset(2), absl::ZeroDuration())).ok());
+  Assign(0, {kSelf, kTwo}, kTwo);
+  Publish();
+  EXPECT_EQ(Run(Find(0)->follower().Position()).stored_log_start, Offset(0));
+  const std::string obstacle = Path() + "/" + std::string(storage::kLogStartCheckpoint) + ".tmp";
+  ASSERT_TRUE(directory_.file_system().CreateDirectories(obstacle + "/file").ok());
+  EXPECT_FALSE(Run(replicas_->directories().WriteCheckpoints()).ok());
+  EXPECT_EQ(Find(0)->local_log().stored_log_start(), Offset(0));
+  ASSERT_TRUE(directory_.file_system().RemoveRecursively(obstacle).ok());
+  Run(replicas_->directories().WriteRequestedCheckpoints());
+  EXPECT_EQ(Run(Find(0)->follower().Position()).stored_log_start, std::nullopt);
+  Crash();
+  Publish(true);
+  EXPECT_EQ(Summary(0).log_start_offset, Offset(2));
+}
+
 TEST_F(ReplicaCheckpointsTest, TopicRecreatedWhileBrokerIsDownInheritsNoCheckpoints) {
   Publish(true);
   Assign(0, {kSelf}, kSelf);

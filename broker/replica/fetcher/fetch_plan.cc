@@ -25,7 +25,7 @@ constexpr int32_t kFirstTieredFetchBytes = 16 << 10;
 bool IsSamePosition(const FetchPosition& a, const FetchPosition& b) {
   return a.leader_epoch == b.leader_epoch && a.fetch_offset == b.fetch_offset &&
          a.last_fetched_epoch == b.last_fetched_epoch && a.log_start_offset == b.log_start_offset &&
-         a.may_skip == b.may_skip;
+         a.may_skip == b.may_skip && a.stored_log_start == b.stored_log_start;
 }
 
 template <typename Topic>
@@ -200,7 +200,8 @@ void FetchPlan::AddToRequest(const TopicIdPartition& key, Entry& entry, FetchReq
   partition.current_leader_epoch = entry.position.leader_epoch.value();
   partition.fetch_offset = entry.position.fetch_offset.value();
   partition.last_fetched_epoch = entry.position.last_fetched_epoch.value();
-  partition.log_start_offset = entry.position.log_start_offset.value();
+  partition.log_start_offset =
+      entry.position.stored_log_start.value_or(entry.position.log_start_offset).value();
   partition.partition_max_bytes = std::min(options_.replica_fetch_max_bytes,
                                            entry.position.may_skip ? kFirstTieredFetchBytes : INT32_MAX);
 }
@@ -311,6 +312,15 @@ void FetchPlan::MoveTo(const TopicIdPartition& key, const FetchPosition& positio
   } else if (!IsSamePosition(entry->session_position, position)) {
     MarkChanged(key, *entry);
   }
+}
+
+bool FetchPlan::ConfirmLogStart(const TopicIdPartition& key, Offset stored) {
+  Entry& entry = entries_.at(key);
+  if (stored < entry.position.log_start_offset) return false;
+  entry.position.stored_log_start.reset();
+  if (entry.state == kReady && !IsSamePosition(entry.session_position, entry.position))
+    MarkChanged(key, entry);
+  return true;
 }
 
 void FetchPlan::Delay(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t now_ms) {

@@ -123,6 +123,9 @@ class FetchPlan {
   // This method, Delay(), DelayUntil() and Fail() do nothing if the partition has been removed or has a
   // different leader epoch by now.
   void MoveTo(const TopicIdPartition& key, const FetchPosition& position, Offset leader_high_watermark);
+  // Lets the next fetch report the partition's log start offset if `stored`, which the checkpoints hold, has reached it.
+  // Returns true in that case. The partition must be known.
+  bool ConfirmLogStart(const TopicIdPartition& key, Offset stored);
   // Delays the partition after a temporary failure, with exponential backoff.
   void Delay(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t now_ms);
   // Delays a ready partition until `until_ms` for a quota or a busy disk. This does not count as a failure.

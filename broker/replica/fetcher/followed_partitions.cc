@@ -47,7 +47,7 @@ env::Task<void> FollowedPartitions::Apply(const Change& change) {
   // is skipped, so that two fetchers never replicate the same partition.
   if (change.leader_epoch != kNoLeaderEpoch && position.leader_epoch > change.leader_epoch) co_return;
   if (position.leader == leader_) {
-    if (plan_.Follow(key, position)) HoldIfUnsynced(key, position);
+    if (plan_.Follow(key, position)) OnNewPosition(key, position);
     delayed_moves_.erase(key);
     partitions_[key] = change.partition;
     owners_[key] = change.owner;
@@ -142,7 +142,7 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
     if (plan_.lag(key) > 0) lagging_paused_until_ms_ = std::max(lagging_paused_until_ms_, paused_until_ms);
   }
   if (until_ms > 0) plan_.DelayUntil(key, plan_.Position(key)->leader_epoch, until_ms);
-  HoldIfUnsynced(key, position);
+  OnNewPosition(key, position);
   delayed_moves_.erase(key);
   const FetcherKind next = ChooseFetcher(key, records.size());
   if (next == kind_) co_return;
@@ -198,7 +198,8 @@ FetcherKind FollowedPartitions::ChooseFetcher(const TopicIdPartition& key, size_
   return moves ? FetcherKind::kBulk : kind_;
 }
 
-void FollowedPartitions::HoldIfUnsynced(const TopicIdPartition& key, const FetchPosition& position) {
+void FollowedPartitions::OnNewPosition(const TopicIdPartition& key, const FetchPosition& position) {
+  if (position.stored_log_start) unstored_starts_.insert(key);
   if (!position.must_sync && unsynced_.empty()) return;
   const FetchPosition* planned = plan_.Position(key);
   if (planned == nullptr || planned->leader_epoch != position.leader_epoch) return;
@@ -206,6 +207,14 @@ void FollowedPartitions::HoldIfUnsynced(const TopicIdPartition& key, const Fetch
   if (!position.must_sync) return;
   plan_.Hold(key);
   unsynced_.emplace(key, position.leader_epoch);
+}
+
+void FollowedPartitions::ConfirmStoredStarts() {
+  std::erase_if(unstored_starts_, [this](const TopicIdPartition& key) {
+    const auto found = partitions_.find(key);
+    return found == partitions_.end() ||
+           plan_.ConfirmLogStart(key, found->second->local_log().stored_log_start());
+  });
 }
 
 env::Task<void> FollowedPartitions::Sync(Partition& partition, LeaderEpoch leader_epoch, Status& result) {
@@ -239,7 +248,7 @@ env::Task<bool> FollowedPartitions::SyncHeld() {
       plan_.Fail(key, epochs[i]);
     } else if (synced.ok()) {
       plan_.MoveTo(key, position, kNoOffset);
-      HoldIfUnsynced(key, position);
+      OnNewPosition(key, position);
     } else {
       succeeded = false;
       log::LimitedError("replica",
@@ -320,7 +329,7 @@ env::Task<void> FollowedPartitions::Truncate(std::vector<PendingTruncation> trun
     // If the log has not changed, the same fetch would fail again, so it is retried with backoff.
     if (position.leader == leader_ && !SameTail(position, pending->before)) {
       plan_.MoveTo(KeyOf(partition), position, kNoOffset);
-      HoldIfUnsynced(KeyOf(partition), position);
+      OnNewPosition(KeyOf(partition), position);
     } else {
       plan_.Delay(KeyOf(partition), pending->action.leader_epoch, NowMs());
     }

@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
@@ -134,6 +135,9 @@ class FollowedPartitions {
   // Syncs those logs, and lets their fetches continue. Returns false if the caller should wait before it
   // calls again, because a sync has failed.
   env::Task<bool> SyncHeld();
+  // Lets the next fetch report the log start offsets that the checkpoints have stored since the last call (see
+  // FetchPosition::stored_log_start). No fetch may be in flight.
+  void ConfirmStoredStarts();
   // Returns the ready partitions to their regular fetcher if that is connected. No fetch may be in flight.
   env::Task<void> ReturnAll();
   bool has_delayed_moves() const { return !delayed_moves_.empty(); }
@@ -151,9 +155,9 @@ class FollowedPartitions {
   // Returns false if the partition has left this fetcher since `pending` was created. The outcome must then not
   // reach the plan, because the partition may have returned within the same leader epoch.
   bool StillOwns(const PendingTruncation& pending) const;
-  // Holds the partition if it must not be fetched at `position` yet. It must follow every change of a
-  // position.
-  void HoldIfUnsynced(const TopicIdPartition& key, const FetchPosition& position);
+  // Holds the partition if it must not be fetched at `position` yet, and notes whether its log start offset awaits a
+  // checkpoint. It must follow every change of a position.
+  void OnNewPosition(const TopicIdPartition& key, const FetchPosition& position);
   // Syncs the log of `partition`, and stores the result.
   env::Task<void> Sync(Partition& partition, LeaderEpoch leader_epoch, Status& result);
   // Charges `bytes` to the quota. Returns the time until which the partition must wait, or 0 if it need not.
@@ -178,6 +182,7 @@ class FollowedPartitions {
   std::map<TopicPartition, std::shared_ptr<Partition>> late_copies_;
   std::vector<PendingTruncation> pending_starts_;
   std::map<TopicIdPartition, LeaderEpoch> unsynced_;  // The partitions that are held for a sync.
+  std::set<TopicIdPartition> unstored_starts_;  // The partitions whose log start offset awaits a checkpoint.
   // The time of the latest large response, for the partitions that have had one.
   std::map<TopicIdPartition, int64_t> large_response_ms_;
   // The next fetcher would not know the delays of these partitions, so they move only afterwards.

@@ -155,6 +155,7 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
       co_await WaitForChange(until_ms);
       continue;
     }
+    partitions_.ConfirmStoredStarts();
     std::optional<kafka::FetchRequest> request = plan.Next(broker_epoch, now_ms);
     DOHLE_CHECK(request.has_value());
     request->max_bytes = std::min(request->max_bytes, partitions_.MaxResponseBytes());

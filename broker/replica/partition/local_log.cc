@@ -23,7 +23,14 @@ LocalLog::LocalLog(storage::LoadedLog loaded, Offset high_watermark, env::Blocki
   // A cleaner checkpoint beyond the log end belongs to an earlier log with the same name.
   if (cleaned_to_ && *cleaned_to_ > log_->log_end_offset()) cleaned_to_.reset();
   if (const storage::LoadFindings* findings = log_->load_findings()) damage_.Load(*findings);
+  if (listener_ != nullptr) stored_log_start_ = log_->log_start_offset().value();
   OnTruncation();
+}
+
+void LocalLog::OnCheckpointWritten(uint64_t turn, Offset log_start) {
+  if (turn < stored_turn_) return;
+  stored_turn_ = turn;
+  stored_log_start_ = log_start.value();
 }
 
 Status LocalLog::NotLeaderError() const {
@@ -70,7 +77,7 @@ env::Task<Status> LocalLog::AdvanceLogStartOffset(Offset offset) {
   Status advanced;
   if (offset > log().log_start_offset()) {
     advanced = co_await OnIoThread(append_pool(), [&] { return log_->AdvanceLogStartOffset(offset); });
-    if (listener_ != nullptr) listener_->LogStartAdvanced();
+    RequestCheckpoint();
   }
   MarkChanged();
   co_return advanced;

@@ -88,6 +88,16 @@ class LocalLog {
   // reader would otherwise have to start again. No reader relies on that for its correctness.
   void HoldTombstones(int64_t until_ms) { tombstones_held_until_ms_ = until_ms; }
   bool HoldsTombstones(int64_t now_ms) const { return now_ms < tombstones_held_until_ms_; }
+  // Returns the log start offset that the checkpoint files hold. A crash restores the records from there on. Without a
+  // listener, nothing writes checkpoints, and the result is the highest possible offset.
+  Offset stored_log_start() const { return Offset(stored_log_start_.load()); }
+  // Records that the write of the checkpoints with the sequence number `turn` has stored `log_start`. It is ignored if
+  // a later turn has been recorded. Calls must not overlap.
+  void OnCheckpointWritten(uint64_t turn, Offset log_start);
+  // Asks the listener to store the log start offset soon.
+  void RequestCheckpoint() const {
+    if (listener_ != nullptr) listener_->LogStartAdvanced();
+  }
   // Returns the number of producers that the log remembers. The value may be out of date.
   size_t producer_count() const { return producer_count_.load(std::memory_order_relaxed); }
   // Requests space for `bytes` of records. Returns kResourceExhausted if the caller must not write them.
@@ -214,6 +224,8 @@ class LocalLog {
   std::atomic<bool> needs_repair_{false};
   std::atomic<uint32_t> repair_count_{0};
   std::atomic<size_t> producer_count_{0};
+  std::atomic<int64_t> stored_log_start_{INT64_MAX};
+  uint64_t stored_turn_ = 0;  // Only OnCheckpointWritten() uses it.
 
   env::Lane lane_;  // The lane guards all members below.
   std::unique_ptr<storage::Log> log_;

@@ -274,7 +274,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Implements DeleteRecords. It raises the log start offset to `offset`, or to the high watermark if
   // `offset` is -1. It then waits until the low watermark, which is the lowest log start offset of all live
   // replicas, has reached that offset, and returns the low watermark. Returns kOutOfRange if `offset` is
-  // above the high watermark, and kDeadlineExceeded after `timeout`.
+  // above the high watermark, and kDeadlineExceeded after `timeout`. The followers have then stored their log start
+  // offsets, but this replica may not have (see LocalLog::stored_log_start()).
   env::Task<StatusOr<Offset>> DeleteRecordsBefore(Offset offset, absl::Duration timeout);
 
   // Takes the partition offline because `directory` has failed. All waiting requests are woken, and later

@@ -104,6 +104,10 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
       (catch_up_.MustSync(leadership.leader_epoch, log.recovery_point(), log.log_end_offset()) &&
        DOHLE_RULE(sync_before_joining)) ||
       sync_token_ == pending_checkpoint_token_.load();
+  const Offset stored_start = local_.stored_log_start();
+  const bool start_is_unstored = stored_start < start && !delays_removal;
+  // Retention and truncations raise the start without requesting a checkpoint.
+  if (start_is_unstored) local_.RequestCheckpoint();
   co_return FetchPosition{.leader = role_.leads() ? kNoNode : VisibleLeader(leadership.leader),
                           .leader_epoch = leadership.leader_epoch,
                           .fetch_offset = local_.log().log_end_offset(),
@@ -112,7 +116,8 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
                           .being_added = Contains(leadership.adding_replicas, role_.node_id()),
                           .may_skip = may_skip,
                           .must_sync = must_sync,
-                          .pause = pause_};
+                          .pause = pause_,
+                          .stored_log_start = start_is_unstored ? std::optional(stored_start) : std::nullopt};
 }
 
 env::Task<Status> ReplicaFollower::SyncCopiedRecords(LeaderEpoch leader_epoch, int64_t now_ms) {

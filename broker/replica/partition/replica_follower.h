@@ -30,6 +30,9 @@ struct FetchPosition {
   bool must_sync = false;
   // The time for which the caller of the last Append() must not append again, because the disk is behind.
   absl::Duration pause;
+  // It is set while the checkpoints hold a lower offset than `log_start_offset`. The fetch must then report this offset
+  // instead, because the leader takes the report for the confirmation of a DeleteRecords request.
+  std::optional<Offset> stored_log_start = {};
 };
 
 // Identifies one assignment of a partition to a fetcher (see ReplicaFollower::ChangeOwner()). kUnchecked is for

@@ -340,11 +340,19 @@ using DeletionResult = DeleteRecordsResponse::DeleteRecordsPartitionResult;
 constexpr int64_t kInvalidLowWatermark = -1;
 constexpr size_t kMaxConcurrentDeletions = 1000;
 
+// One partition of a DeleteRecords request.
+struct Deletion {
+  std::string_view topic;
+  const RequestedDeletion* requested;
+  DeletionResult* result;
+  std::shared_ptr<replica::Partition> succeeded = nullptr;  // It is null unless `result` has a low watermark.
+};
+
 env::Task<void> DeleteFromPartition(RequestContext& context, const LocalPartitions& partitions,
-                                    const env::Clock& clock, std::string_view topic,
-                                    const RequestedDeletion& requested, absl::Duration timeout,
-                                    DeletionResult* into) {
-  DeletionResult& result = *into;
+                                    const env::Clock& clock, absl::Duration timeout, Deletion& deletion) {
+  const std::string_view topic = deletion.topic;
+  const RequestedDeletion& requested = *deletion.requested;
+  DeletionResult& result = *deletion.result;
   const PartitionIndex index(requested.partition_index);
   if (IsInternalTopic(topic)) {
     result.error_code = Code(kafka::ErrorCode::kInvalidTopicException);
@@ -369,8 +377,28 @@ env::Task<void> DeleteFromPartition(RequestContext& context, const LocalPartitio
   StatusOr<Offset> start = co_await partition->DeleteRecordsBefore(Offset(requested.offset), timeout - spent);
   if (start.ok()) {
     result.low_watermark = start->value();
+    deletion.succeeded = partition;
   } else {
     result.error_code = Code(replica::ErrorCodeOf(start.status()));
+  }
+}
+
+// Makes the leader's new log start offsets durable, and fails the deletions for which that is impossible. One write
+// covers all partitions in a log directory.
+env::Task<void> StoreLogStarts(const std::vector<Deletion>& deletions,
+                               const CheckpointWriter& write_checkpoints) {
+  std::set<DirectoryId> written;
+  for (const Deletion& deletion : deletions) {
+    if (deletion.succeeded == nullptr) continue;
+    const replica::LocalLog& local = deletion.succeeded->local_log();
+    const auto is_stored = [&] { return local.stored_log_start() >= Offset(deletion.result->low_watermark); };
+    const DirectoryId directory = local.directory_id();
+    // The writer logs a failure.
+    if (!is_stored() && written.insert(directory).second)
+      (co_await write_checkpoints(directory)).IgnoreError();
+    if (is_stored()) continue;
+    deletion.result->low_watermark = kInvalidLowWatermark;
+    deletion.result->error_code = Code(kafka::ErrorCode::kKafkaStorageError);
   }
 }
 
@@ -454,21 +482,17 @@ env::Task<StatusOr<Offset>> FindOffsetOfTime(LocalPartitions partitions, RecordW
   co_return Offset(found->offset);
 }
 
-// The partitions are processed concurrently. Each one waits until its followers have reported the new log
-// start offset, which can take as long as a follower's long poll.
+// The partitions are processed concurrently. Each one waits until its followers have stored and reported the new
+// log start offset, which takes their next checkpoint and a long poll.
 env::Task<DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
                                                      const DeleteRecordsRequest& request,
-                                                     LocalPartitions partitions, const env::Clock& clock) {
-  struct Place {
-    std::string_view topic;
-    const RequestedDeletion* requested;
-    DeletionResult* result;
-  };
+                                                     LocalPartitions partitions, const env::Clock& clock,
+                                                     CheckpointWriter write_checkpoints) {
   DeleteRecordsResponse response;
   using Topic = DeleteRecordsRequest::DeleteRecordsTopic;
   if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::name, &Topic::partitions)))
     co_return response;
-  std::vector<Place> places;
+  std::vector<Deletion> deletions;
   response.topics.reserve(request.topics.size());
   for (const auto& topic : request.topics) {
     auto& topic_result = response.topics.emplace_back();
@@ -478,23 +502,24 @@ env::Task<DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       topic_result.partitions[i] = {topic.partitions[i].partition_index, kInvalidLowWatermark, Code(refusal)};
       if (refusal == ErrorCode::kNone)
-        places.push_back({topic.name.view(), &topic.partitions[i], &topic_result.partitions[i]});
+        deletions.push_back({topic.name.view(), &topic.partitions[i], &topic_result.partitions[i]});
     }
   }
   const absl::Duration timeout = absl::Milliseconds(request.timeout_ms);
-  co_await env::ForEachBounded(places.size(), kMaxConcurrentDeletions, [&](size_t i) {
-    return DeleteFromPartition(context, partitions, clock, places[i].topic, *places[i].requested, timeout,
-                               places[i].result);
+  co_await env::ForEachBounded(deletions.size(), kMaxConcurrentDeletions, [&](size_t i) {
+    return DeleteFromPartition(context, partitions, clock, timeout, deletions[i]);
   });
+  co_await StoreLogStarts(deletions, write_checkpoints);
   co_return response;
 }
 
 void AddLogOffsetApis(ApiTable& table, LocalPartitions partitions, RecordWorkers& workers,
-                      const env::Clock& clock, const LiveConfig& config) {
+                      const env::Clock& clock, const LiveConfig& config, CheckpointWriter write_checkpoints) {
   table.Add(Route::kLocal, {1, 11}, CheckedByHandler(), &HandleListOffsets, partitions, workers, clock,
             config);
   table.Add(Route::kLocal, {2, 4}, CheckedByHandler(), &HandleOffsetForLeaderEpoch, partitions);
-  table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleDeleteRecords, partitions, clock);
+  table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleDeleteRecords, partitions, clock,
+            write_checkpoints);
 }
 
 }  // namespace dohle::server

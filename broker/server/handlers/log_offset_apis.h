@@ -2,6 +2,8 @@
 // DeleteRecords.
 #pragma once
 
+#include <functional>
+
 #include "broker/server/api/api_table.h"
 #include "broker/server/api/local_partitions.h"
 #include "broker/server/api/record_workers.h"
@@ -28,14 +30,19 @@ env::Task<StatusOr<Offset>> FindOffsetOfTime(LocalPartitions partitions, RecordW
                                              const env::Clock& clock, TopicPartition partition,
                                              int64_t timestamp_ms);
 
-// Serves DeleteRecords (key 21), which advances the log start offset of partitions.
+// Calls replica::LogDirectories::WriteCheckpoints() for one log directory.
+using CheckpointWriter = std::function<env::Task<Status>(DirectoryId)>;
+
+// Serves DeleteRecords (key 21), which advances the log start offset of partitions. A partition succeeds only after
+// its live replicas have stored that offset, so that no crash can restore the records.
 env::Task<kafka::DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
                                                             const kafka::DeleteRecordsRequest& request,
                                                             LocalPartitions partitions,
-                                                            const env::Clock& clock);
+                                                            const env::Clock& clock,
+                                                            CheckpointWriter write_checkpoints);
 
 // Adds the APIs to `table`. The other reference arguments must outlive its dispatchers.
 void AddLogOffsetApis(ApiTable& table, LocalPartitions partitions, RecordWorkers& workers,
-                      const env::Clock& clock, const LiveConfig& config);
+                      const env::Clock& clock, const LiveConfig& config, CheckpointWriter write_checkpoints);
 
 }  // namespace dohle::server

@@ -18,6 +18,8 @@
 namespace dohle::server {
 namespace {
 
+const CheckpointWriter kNoCheckpoints;  // The partitions of these tests have no log directory.
+
 using kafka::ErrorCode;
 
 TEST_F(ReplicationHandlersTest, ProducesOfOneConnectionWaitForReplicasTogether) {
@@ -126,7 +128,7 @@ TEST_F(ReplicationHandlersTest, DeleteRecordsProcessesPartitionsConcurrently) {
   auto& topic = call->request.topics.emplace_back();
   topic.name = std::string_view("t");
   for (const int64_t offset : {1, 2}) topic.partitions.emplace_back().offset = offset;
-  Begin(call, 2, &HandleDeleteRecords, local_partitions_, env_.clock);
+  Begin(call, 2, &HandleDeleteRecords, local_partitions_, env_.clock, kNoCheckpoints);
   Settle();
   EXPECT_TRUE(idle->response) << "The deletion must end the long poll.";
   EXPECT_FALSE(call->response) << "The followers have not confirmed the new log start offset.";
@@ -519,7 +521,7 @@ TEST_F(ReplicationHandlersTest, DeleteRecordsWaitsForFollowersOrTimesOut) {
     auto& topic = call->request.topics.emplace_back();
     topic.name = kafka::Text::Copy("t");
     topic.partitions.emplace_back().offset = offset;
-    return Begin(call, 2, &HandleDeleteRecords, local_partitions_, env_.clock);
+    return Begin(call, 2, &HandleDeleteRecords, local_partitions_, env_.clock, kNoCheckpoints);
   };
   auto call = remove(2, 1000);
   world_.RunFor(absl::Seconds(2));
