@@ -162,6 +162,7 @@ nav:
       - reference/kafka-scripts.md
       - metrics.md
       - durability.md
+      - reference/replica-recovery.md
       - robustness.md
       - repository/CHANGELOG.md
   - Design:
