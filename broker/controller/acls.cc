@@ -27,7 +27,7 @@ ApiError CheckAclValue(std::string_view field, Enum value) {
 ApiError CheckAclHost(std::string_view host, int16_t metadata_version) {
   if (host.empty()) return ApiError(ErrorCode::kInvalidRequest, "Host pattern cannot be null or empty");
   if (host.find('/') == std::string_view::npos) return ApiError();
-  // A node of an earlier release would ignore a denial for a range.
+  // A node of Apache Kafka before 4.4 would ignore a denial for a range.
   if (metadata_version < metadata::kFirstMetadataVersionWithCidrAcls) {
     return ApiError(ErrorCode::kUnsupportedVersion,
                     "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.");

@@ -30,7 +30,7 @@ bool HasResult(const Response& response, Operation operation) {
 env::Task<StatusOr<Response>> CallOnce(kafka::client::ClusterClient& cluster, const Request& request) {
   DOHLE_CO_ASSIGN_OR_RETURN(
       const std::string body,
-      co_await kafka::client::CallPrivate(cluster, kafka::PrivateApi::kBackup, EncodeRequest(request)));
+      co_await kafka::client::CallPrivate(cluster, kafka::PrivateApi::kBackup, Encode(request)));
   StatusOr<Response> response = ParseResponse(body);
   if (response.ok() && !response->pending && !HasResult(*response, request.operation))
     co_return MakeStatus(StatusCode::kInternal, "The controller's response about the backup is incomplete.");

@@ -13,7 +13,7 @@ inline constexpr std::string_view kStillReading = "The controller is still readi
 // Every request may be repeated, but kRestoreTopic starts again if its topic no longer exists. A
 // successful response has the member that belongs to the operation. The errors include:
 //   kUnavailable, kDeadlineExceeded  The controller or the store is unreachable or still busy. Try again.
-//   kUnimplemented                   The active controller is Apache Kafka, or too old for the request.
+//   kUnimplemented                   The active controller is Apache Kafka, or does not know the request.
 //   kAlreadyExists                   The target topic exists, and does not stem from this request.
 env::Task<StatusOr<Response>> Call(kafka::client::ClusterClient& cluster, Request request);
 

@@ -6,12 +6,6 @@
 #include "lib/base/json_members.h"
 
 namespace dohle::backup {
-namespace {
-
-// This is added to the operation of a request that the first version would misunderstand.
-constexpr int kExtendedOperations = 100;
-
-}  // namespace
 
 DOHLE_JSON_MEMBERS(Bucket, url, region, encryption_keys_dir)
 DOHLE_JSON_TUPLE(Omission, partition, first_offset, end_offset, open_transactions, first_open_offset)
@@ -64,19 +58,6 @@ template std::optional<ClusterRestore> Parse(std::string_view);
 template std::optional<Request> Parse(std::string_view);
 template std::optional<Response> Parse(std::string_view);
 template std::optional<BrokerReport> Parse(std::string_view);
-
-std::string EncodeRequest(Request request) {
-  if (request.bucket || request.replacement_id != 0)
-    request.operation = static_cast<Operation>(static_cast<int>(request.operation) + kExtendedOperations);
-  return Encode(request);
-}
-
-std::optional<Request> ParseRequest(std::string_view text) {
-  std::optional<Request> request = Parse<Request>(text);
-  if (request && static_cast<int>(request->operation) >= kExtendedOperations)
-    request->operation = static_cast<Operation>(static_cast<int>(request->operation) - kExtendedOperations);
-  return request;
-}
 
 std::string DescribeOlderMetadata(int64_t time_ms) {
   return fmt::format(

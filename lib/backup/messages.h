@@ -266,11 +266,6 @@ std::string Encode(const Message& message);
 template <typename Message>
 std::optional<Message> Parse(std::string_view text);
 
-// These functions convert a request for the wire. A controller that would ignore `bucket` or `replacement_id`, and thus
-// restore something else, refuses a request with either as an unknown operation.
-std::string EncodeRequest(Request request);
-std::optional<Request> ParseRequest(std::string_view text);
-
 // These functions return sentences that tell the user what a restore lacks because of damage.
 std::string DescribeOlderMetadata(int64_t time_ms);
 std::string DescribeOmission(std::string_view topic, const Omission& omission);

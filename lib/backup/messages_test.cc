@@ -48,18 +48,5 @@ TEST(BackupMessages, ATimeNeedsItsZone) {
     EXPECT_FALSE(ParseTime(text).ok()) << text;
 }
 
-TEST(BackupMessages, AnEarlierControllerRefusesARequestThatItWouldMisunderstand) {
-  const Request plain{.operation = Operation::kRestoreTopic};
-  EXPECT_EQ(EncodeRequest(plain), Encode(plain));
-  Request foreign = plain, replacing = plain;
-  foreign.bucket = Bucket{.url = "s3://other"};
-  replacing.replacement_id = 1;
-  for (const Request& request : {foreign, replacing}) {
-    const std::string text = EncodeRequest(request);
-    EXPECT_GT(Parse<Request>(text).value_or(plain).operation, Operation::kRestoreTopic);
-    EXPECT_EQ(Encode(ParseRequest(text).value_or(plain)), Encode(request));
-  }
-}
-
 }  // namespace
 }  // namespace dohle::backup

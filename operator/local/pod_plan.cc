@@ -211,19 +211,16 @@ class Planner {
     return OkStatus();
   }
 
-  // Replaces each name POD.NAMESPACE.svc with the Pod's address. The name of a node's Pod ends with its ID. The
-  // stored Pods of earlier builds have names of the form POD.SERVICE.NAMESPACE.svc.
+  // Replaces each name POD.NAMESPACE.svc with the Pod's address. The name of a node's Pod ends with its ID.
   std::string ReplaceNames(std::string text) const {
     if (pod_context_.address_of == nullptr) return text;
     for (size_t at = 0; (at = text.find(domain_, at)) != std::string::npos;) {
-      const size_t last = LabelBefore(text, at);
-      const size_t end = last > 0 && text[last - 1] == '.' ? last - 1 : at;
-      const size_t pod = LabelBefore(text, end);
-      if (pod == end || !absl::ascii_isdigit(text[end - 1])) {
+      const size_t pod = LabelBefore(text, at);
+      if (pod == at || !absl::ascii_isdigit(text[at - 1]) || (pod > 0 && text[pod - 1] == '.')) {
         at += domain_.size();
         continue;
       }
-      const std::string address = pod_context_.address_of(text.substr(pod, end - pod));
+      const std::string address = pod_context_.address_of(text.substr(pod, at - pod));
       text.replace(pod, at + domain_.size() - pod, address);
       at = pod + address.size();
     }

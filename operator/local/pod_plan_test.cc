@@ -88,18 +88,14 @@ TEST_F(PodPlanTest, TranslatesBrokerPod) {
 TEST_F(PodPlanTest, NamesOfNodesBecomeAddresses) {
   Json pod = k8s::ReadJson(kPod);
   pod["spec"]["containers"][0]["args"] = {
-      "voters=0@c-broker-0.default.svc:9093,1@c-broker-1.default.svc:9093",
-      "c-broker-0.other.svc",
-      "http://c-bootstrap.default.svc/",
-      "a.b-0.default.svc",
-      ".default.svc",
-      "c-broker-2.c-brokers.default.svc"};
+      "voters=0@c-broker-0.default.svc:9093,1@c-broker-1.default.svc:9093", "c-broker-0.other.svc",
+      "http://c-bootstrap.default.svc/", "a.b-0.default.svc", ".default.svc"};
   const StatusOr<PodPlan> plan = PlanPod(pod, around_);
   ASSERT_TRUE(plan.ok()) << plan.status();
   EXPECT_THAT(plan->containers[0].argv,
               ElementsAre("/bin/dohle-broker", "voters=0@<c-broker-0>:9093,1@<c-broker-1>:9093",
                           "c-broker-0.other.svc", "http://c-bootstrap.default.svc/", "a.b-0.default.svc",
-                          ".default.svc", "<c-broker-2>"));
+                          ".default.svc"));
 }
 
 TEST_F(PodPlanTest, ReportsUnsupportedFeatures) {

@@ -6,9 +6,6 @@
 namespace dohle::resources {
 
 bool IsDynamicConfigKey(std::string_view key) {
-  // Earlier releases of the broker refuse dynamic values of these keys, and they run during an upgrade and after
-  // a rollback. Moving the keys out of server.properties would also restart the brokers that have them.
-  if (key == "num.replica.fetchers" || key == "num.recovery.threads.per.data.dir") return false;
   const kafka::ConfigKey* row = FindKey(kafka::ConfigResource::kBroker, key);
   return row != nullptr && row->mode == kafka::UpdateMode::kClusterWide &&
          row->treatment != kafka::Treatment::kRefused && !row->Has(kafka::ConfigKey::kStaticOnly) &&

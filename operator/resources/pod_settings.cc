@@ -35,8 +35,8 @@ constexpr const char* kParsedConfigPart = "parsedConfig";
 constexpr const char* kPinnedZone = "zone";
 constexpr std::string_view kNodePort = "{nodePort}";
 
-// Earlier operators compare the digests in kConfig, so those must not depend on the brokers' parser. If parsing
-// changes a value, kParsedConfigPart has the digest of the result.
+// A later release may parse a value differently, and upgrading the operator must restart no broker. The digests in kConfig
+// therefore do not depend on the brokers' parser. If parsing changes a value, kParsedConfigPart has the digest of the result.
 void AddConfigDigests(const api::ClusterSpec& spec, Json& record) {
   record[kConfig] = Json::object();
   for (const auto& [key, value] : spec.config) {

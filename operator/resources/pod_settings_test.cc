@@ -42,7 +42,6 @@ std::string Changes(const Json& before, const Json& wanted) {
   return ChangesSince(k8s::WriteJson(before), wanted).value_or("unknown");
 }
 
-// The tests below show that this default restarts no Pod of an earlier release.
 TEST(ReplicaSelectorTest, IsTheDefaultWithRacksUnlessTheSpecSetsOne) {
   const k8s::ObjectMeta meta;
   const Options options;
@@ -223,7 +222,7 @@ TEST(PodSettingsTest, AListWithSpacesRestartsNoBrokerWhenTheOperatorChanges) {
   Json earlier = Made("{}");
   earlier["config"]["group.consumer.assignors"] = Digest("uniform, range");
   EXPECT_EQ(Changes(earlier, spaced), "");
-  // An earlier operator compares only this part.
+  // This part must not depend on the parser.
   EXPECT_EQ(k8s::WriteJson(spaced["config"]), k8s::WriteJson(earlier["config"]));
 
   const Json compact = Made(R"({"config":{"group.consumer.assignors":"uniform,range"}})");

@@ -31,9 +31,7 @@ class TestLostRecords:
         world.event("main", "RecordsLost")
 
         before = uid_of(world, "Pod", "main-broker-0")
-        manifest = world.cluster(
-            brokers=1, config={"num.recovery.threads.per.data.dir": "3", "queued.max.requests": "400"}
-        )
+        manifest = world.cluster(brokers=1, config={"queued.max.requests": "400"})
         world.write("cluster.yaml", manifest)
         eventually(lambda: uid_of(world, "Pod", "main-broker-0") != before, "the broker is restarted", LONG)
         world.ready("Cluster", "main", LONG)

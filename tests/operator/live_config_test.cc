@@ -25,15 +25,10 @@ TEST(LiveConfigTest, MatchesDynamicBrokerKeys) {
     // The operator declares the config providers itself.
     const bool managed = IsThrottle(key.name) || key.name.starts_with("dohle.object.storage.archive.") ||
                          key.name == "dohle.restore.state" || key.name == "config.providers";
-    const bool refused_by_earlier_releases =
-        key.name == "num.replica.fetchers" || key.name == "num.recovery.threads.per.data.dir";
-    EXPECT_EQ(resources::IsDynamicConfigKey(key.name),
-              live && !needs_restart && !managed && !refused_by_earlier_releases)
-        << key.name;
+    EXPECT_EQ(resources::IsDynamicConfigKey(key.name), live && !needs_restart && !managed) << key.name;
   }
   EXPECT_TRUE(resources::IsDynamicConfigKey("message.max.bytes"));
   EXPECT_FALSE(resources::IsDynamicConfigKey("log.retention.hours"));
-  EXPECT_FALSE(resources::IsDynamicConfigKey("num.replica.fetchers"));
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ CommitHeader ActiveJournal::NextHeader() const {
   const CommitHeader& last = writer_.state().last;
   return {.archive_id = last.archive_id,
           .sequence = last.sequence + 1,
-          .id = NewCommitId(env_.random.Next()),
+          .id = env_.random.Next(),
           .previous_id = last.id,
           .cluster_id = options_.cluster_id,
           .owner = options_.owner,

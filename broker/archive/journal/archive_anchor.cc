@@ -8,18 +8,12 @@
 namespace dohle::archive {
 namespace {
 
-// The value has the form "ID tentative epoch=5 end=120 successor=7 url=URL", in which only the id is required.
+// The value has the form "ID tentative epoch=5 end=120 url=URL", in which only the id is required.
 // The URL can contain spaces, so it extends to the end of the value.
 constexpr std::string_view kTentativeWord = "tentative";
 constexpr std::string_view kEpochWord = "epoch=";
 constexpr std::string_view kEndWord = "end=";
-constexpr std::string_view kSuccessorWord = "successor=";
 constexpr std::string_view kAnchorUrlWord = "url=";
-
-// The upper 24 bits of a commit's id have this value. The ids of an earlier version are entirely random. If one of
-// them matches by chance, the takeover is refused, which is safe.
-constexpr uint64_t kRecordedWriterTag = 0xA9C407;
-constexpr int kRandomIdBits = 40;
 
 std::string_view TakeWord(std::string_view& text) {
   const std::string_view word = text.substr(0, text.find(' '));
@@ -48,9 +42,6 @@ ArchiveAnchor ParseAnchor(const metadata::MetadataImage& image, std::string_view
     } else if (word.starts_with(kEndWord)) {
       if (const auto end = ParseNumber<int64_t>(word.substr(kEndWord.size())))
         anchor.writer_end = Offset(*end);
-    } else if (word.starts_with(kSuccessorWord)) {
-      if (const auto epoch = ParseNumber<int32_t>(word.substr(kSuccessorWord.size())))
-        anchor.successor_epoch = LeaderEpoch(*epoch);
     }
   }
   return anchor;
@@ -74,7 +65,6 @@ std::string EncodeAnchor(const ArchiveAnchor& anchor) {
   if (!anchor.confirmed) text += fmt::format(" {}", kTentativeWord);
   if (anchor.writer_epoch) text += fmt::format(" {}{}", kEpochWord, anchor.writer_epoch->value());
   if (anchor.writer_end) text += fmt::format(" {}{}", kEndWord, anchor.writer_end->value());
-  if (anchor.successor_epoch) text += fmt::format(" {}{}", kSuccessorWord, anchor.successor_epoch->value());
   if (!anchor.url.empty()) text += fmt::format(" {}{}", kAnchorUrlWord, anchor.url);
   return text;
 }
@@ -90,7 +80,6 @@ ArchiveAnchor WithEndOfWriter(ArchiveAnchor anchor, ControllerTerm term) {
   if (anchor.writer_epoch)
     anchor.writer_epoch = std::min(*anchor.writer_epoch, LeaderEpoch(term.epoch.value() - 1));
   anchor.writer_end = term.start_offset;
-  anchor.successor_epoch = term.epoch;
   return anchor;
 }
 
@@ -98,16 +87,6 @@ bool AccountsFor(const ArchiveAnchor& anchor, const CommitHeader& commit) {
   if (!anchor.writer_epoch) return false;
   DOHLE_CHECK(anchor.writer_end.has_value());
   return commit.controller_epoch <= *anchor.writer_epoch && commit.metadata_offset <= *anchor.writer_end;
-}
-
-uint64_t NewCommitId(uint64_t random) {
-  return (kRecordedWriterTag << kRandomIdBits) | (random & ((uint64_t{1} << kRandomIdBits) - 1));
-}
-
-bool IsFromEarlierVersion(const ArchiveAnchor& anchor, const CommitHeader& commit) {
-  if (commit.id >> kRandomIdBits == kRecordedWriterTag || !anchor.successor_epoch) return false;
-  DOHLE_CHECK(anchor.writer_end.has_value());
-  return commit.controller_epoch < *anchor.successor_epoch && commit.metadata_offset <= *anchor.writer_end;
 }
 
 }  // namespace dohle::archive

@@ -5,8 +5,7 @@
 // enough. The anchor therefore holds their values for the last controller that was allowed to write. These values do
 // not grow while a cluster is refused.
 //
-// An *earlier version* of Dohle knows only the id, and its controllers write the journal without recording themselves.
-// Such a controller can be active before an upgrade, during it, and after a rollback. The functions are pure.
+// The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +18,7 @@
 
 namespace dohle::archive {
 
-// This setting holds the id of a confirmed anchor and nothing else, because an earlier version compares the whole value.
+// This setting holds the id of a confirmed anchor and nothing else, so that an administrator can set or remove it.
 inline constexpr std::string_view kArchiveIdProperty = "dohle.object.storage.archive.id";
 // This setting holds the whole anchor. It counts only while it agrees with kArchiveIdProperty.
 inline constexpr std::string_view kArchiveWriterProperty = "dohle.object.storage.archive.writer";
@@ -34,13 +33,10 @@ struct ArchiveAnchor {
   std::string id;  // It is empty if the metadata names no archive.
   // False until the cluster's first commit is known to be durable. The bucket may lack the archive until then.
   bool confirmed = false;
-  // The epoch of the last controller that was allowed to write. It is absent if an administrator or an earlier
-  // version has set the id.
+  // The epoch of the last controller that was allowed to write. It is absent if an administrator has set the id.
   std::optional<LeaderEpoch> writer_epoch;
   // The end of that controller's metadata. It is absent until a successor has recorded it.
   std::optional<Offset> writer_end;
-  // The epoch of that successor. Controllers of an earlier version may have written in any lower epoch.
-  std::optional<LeaderEpoch> successor_epoch;
   // The URL of the last writer, if it is known. It only serves as advice, because an archive may be moved.
   std::string url;
 
@@ -61,14 +57,5 @@ ArchiveAnchor WithEndOfWriter(ArchiveAnchor anchor, ControllerTerm term);
 // Returns whether a predecessor in this cluster's metadata can have written `commit`. `anchor` must be a result of
 // WithEndOfWriter().
 bool AccountsFor(const ArchiveAnchor& anchor, const CommitHeader& commit);
-
-// Turns a random number into the id of a commit. The id shows that the writer has recorded itself in the anchor. The
-// header has no room for a flag, because an earlier version refuses unknown fields and records.
-uint64_t NewCommitId(uint64_t random);
-
-// Returns whether a controller of an earlier version has written `commit`, and can be a predecessor in this cluster's
-// metadata. That version applies the same test to its own predecessors, but it is weaker evidence than AccountsFor().
-// `anchor` must be a result of WithEndOfWriter().
-bool IsFromEarlierVersion(const ArchiveAnchor& anchor, const CommitHeader& commit);
 
 }  // namespace dohle::archive

@@ -7,39 +7,25 @@ namespace dohle::archive {
 
 // The codecs find these overloads through their own namespace, so an anonymous one would hide them.
 static void Fields(FieldEncoder& encode, const Status& status) {
-  encode(status.code(), std::string(Message(status)));
+  encode(status.code(), CauseOf(status), std::string(Message(status)));
 }
 static void Fields(FieldDecoder& decode, Status& status) {
   uint8_t code = 0;
-  std::string message;
-  decode(code, message);
-  status = Status(static_cast<StatusCode>(code), message);
-}
-static void CodeCause(FieldEncoder& encode, const Status& status) { encode(CauseOf(status)); }
-static void CodeCause(FieldDecoder& decode, Status& status) {
   ErrorCause cause = ErrorCause::kOther;
-  decode(cause);
-  status = WithCause(status, cause);
+  std::string message;
+  decode(code, cause, message);
+  status = WithCause(Status(static_cast<StatusCode>(code), message), cause);
 }
 static void Fields(auto& codec, MaybeConst<CheckpointPage> auto& page) {
   codec(page.checkpoint_id, page.position, page.bytes, page.is_last);
 }
 static void Fields(auto& codec, MaybeConst<CatalogRequest> auto& request) {
   codec(request.broker, request.known, request.fresh, request.records_missing, request.changes,
-        request.checkpoint_id, request.checkpoint_position);
-  if (!codec.has_more()) return;
-  // A controller that ignores these fields refuses a replacement, because that has no leader epoch. It sends no result
-  // for a probe, which the broker notices.
-  codec(request.suspects);
-  for (auto& change : request.changes) codec(change.replaces);
-  codec(request.probe);
+        request.checkpoint_id, request.checkpoint_position, request.suspects, request.probe);
 }
 static void Fields(auto& codec, MaybeConst<CatalogResponse> auto& response) {
   codec(response.health.problem, response.health.message, response.health.only_maintenance, response.status,
         response.results, response.commits, response.page);
-  if (!codec.has_more()) return;
-  CodeCause(codec, response.status);
-  for (auto& result : response.results) CodeCause(codec, result);
 }
 
 std::string Encode(const CatalogRequest& request) { return EncodeMessage(request); }

@@ -26,7 +26,6 @@ inline int64_t WrappingDifference(uint64_t a, uint64_t b) { return static_cast<i
 class FieldEncoder {
  public:
   void operator()(const auto&... values) { (Write(values), ...); }
-  bool has_more() const { return true; }
   // Returns the bytes, or an empty string if they exceed 2 GiB.
   std::string Finish() { return writer_.Finish().bytes; }
 
@@ -97,8 +96,6 @@ class FieldDecoder {
 
   void operator()(auto&... values) { (Read(values), ...); }
   bool ok() const { return reader_.ok(); }
-  // Returns false at the end of a message whose sender does not know the following fields.
-  bool has_more() const { return !reader_.empty(); }
   // Returns whether all bytes have been decoded without an error.
   bool done() const { return reader_.ok() && reader_.empty(); }
 
@@ -171,8 +168,7 @@ std::string EncodeMessage(const auto& message) {
   return encode.Finish();
 }
 
-// Trailing bytes are ignored, so that a later release can append fields without breaking a rolling upgrade. Such
-// fields must follow a check of has_more().
+// Trailing bytes are ignored, so that a later release can append fields without breaking a rolling upgrade.
 template <typename T>
 StatusOr<T> DecodeMessage(std::string_view bytes) {
   FieldDecoder decode(bytes);
@@ -197,7 +193,8 @@ void Fields(auto& codec, MaybeConst<ArchivedLog> auto& log) {
 }
 void Fields(auto& codec, MaybeConst<LogChange> auto& change) {
   codec(change.partition, change.leader_epoch, change.expected_sequence, change.truncate_to,
-        change.advance_start_to, change.append, change.epochs, change.set_aside, change.release);
+        change.advance_start_to, change.append, change.epochs, change.set_aside, change.release,
+        change.replaces);
 }
 void Fields(auto& codec, MaybeConst<CommitHeader> auto& header) {
   codec(header.archive_id, header.sequence, header.id, header.previous_id, header.cluster_id, header.owner,

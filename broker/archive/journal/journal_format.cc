@@ -32,8 +32,7 @@ enum class RecordType : int64_t {
   kReset = 12,
   kUnusableObject = 13,
   kIntactObject = 14,
-  kChunkReplacement = 15,  // It is a LogChange, followed by LogChange::replaces.
-  kSpanDamage = 16,
+  kSpanDamage = 15,
 };
 
 std::string WithChecksum(std::string bytes) {
@@ -103,11 +102,6 @@ class RecordReplayer {
     switch (type) {
       case RecordType::kLogChange:
         return Apply(DecodeValue<LogChange>(decode));
-      case RecordType::kChunkReplacement: {
-        auto change = DecodeValue<LogChange>(decode);
-        decode(change.replaces);
-        return Apply(change);
-      }
       case RecordType::kRemovedTopic:
         decode(partition.topic_id);
         catalog_.topics.Erase(partition.topic_id);
@@ -262,10 +256,7 @@ std::string EncodeCommit(const JournalCommit& commit) {
   if (commit.reset) encode(RecordType::kReset, kRecordVersion, *commit.reset);
   EncodeLogs(encode, RecordType::kWholeLog, commit.reset_catalog.topics);
   EncodeLogs(encode, RecordType::kWholeBackup, commit.reset_catalog.backups);
-  for (const LogChange& change : commit.changes) {
-    encode(change.replaces ? RecordType::kChunkReplacement : RecordType::kLogChange, kRecordVersion, change);
-    if (change.replaces) encode(change.replaces);
-  }
+  EncodeEach(encode, RecordType::kLogChange, commit.changes);
   EncodeEach(encode, RecordType::kBackupChange, commit.backups);
   EncodeEach(encode, RecordType::kLostBackup, commit.lost_backups);
   EncodeEach(encode, RecordType::kRemovedTopic, commit.removed_topics);

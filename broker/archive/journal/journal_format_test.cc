@@ -87,26 +87,19 @@ TEST(JournalProblemTest, OnlyTheCauseOfAnErrorBlamesTheArchive) {
     EXPECT_EQ(ProblemOf(Status(code, "one object")), ArchiveProblem::kUnreachable);
 }
 
-TEST(CatalogMessagesTest, AcceptsTheRequestOfAnEarlierVersion) {
-  CatalogRequest request{.broker = NodeId(7), .changes = {LogChange{.expected_sequence = 5}}};
-  std::string bytes = Encode(request);
-  bytes.resize(bytes.size() - 3);  // That version has no suspects, no replacement and no probe.
-  const StatusOr<CatalogRequest> decoded = DecodeCatalogRequest(bytes);
-  ASSERT_EQ(decoded.status(), OkStatus());
-  EXPECT_EQ(Encode(*decoded), Encode(request));
-  bytes.pop_back();
-  EXPECT_FALSE(DecodeCatalogRequest(bytes).ok());
+TEST(CatalogMessagesTest, IgnoresAppendedFieldsButRefusesMissingOnes) {
+  const std::string bytes =
+      Encode(CatalogRequest{.broker = NodeId(7), .changes = {LogChange{.expected_sequence = 5}}});
+  EXPECT_EQ(Encode(DecodeCatalogRequest(bytes + "later").value_or(CatalogRequest())), bytes);
+  EXPECT_FALSE(DecodeCatalogRequest(bytes.substr(0, bytes.size() - 1)).ok());
 }
 
-TEST(CatalogMessagesTest, AnErrorKeepsItsCauseUnlessTheControllerIsOlder) {
+TEST(CatalogMessagesTest, AnErrorKeepsItsCause) {
   const Status error = WrongArchiveError("a");
-  std::string bytes = Encode(CatalogResponse{.status = error, .results = {OkStatus(), error}});
+  const std::string bytes = Encode(CatalogResponse{.status = error, .results = {OkStatus(), error}});
   const CatalogResponse decoded = DecodeCatalogResponse(bytes).value_or(CatalogResponse());
   EXPECT_EQ(decoded.status, error);
   EXPECT_EQ(decoded.results, std::vector<Status>({OkStatus(), error}));
-  bytes.resize(bytes.size() - 3);
-  EXPECT_EQ(DecodeCatalogResponse(bytes).value_or(CatalogResponse()).status,
-            WithCause(error, ErrorCause::kOther));
 }
 
 }  // namespace

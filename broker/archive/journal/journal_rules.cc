@@ -99,10 +99,9 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
   const bool recovered = anchor.writer_epoch && recovery::GenerationOf(last.metadata_offset.value()) <
                                                     recovery::GenerationOf(term.start_offset.value());
   const bool accounted = AccountsFor(anchor, last);
-  const bool is_own =
-      last.owner == options.owner && (accounted || recovered || IsFromEarlierVersion(anchor, last));
+  const bool is_own = last.owner == options.owner && (accounted || recovered);
   // In all other cases the metadata may be older than the archive, so no topic is taken for deleted.
-  if (is_own && accounted && !recovered) return takeover;
+  if (is_own && !recovered) return takeover;
   if (!is_own && last.owner != options.previous_owner) {
     return MakeStatus(
         StatusCode::kAlreadyExists, ErrorCause::kForeignOwner,

@@ -76,7 +76,7 @@ env::Task<Status> CheckTopicObjects(const History& history, const LoadedPoint& l
 env::Task<std::string> BackupService::Serve(std::string text, bool may_alter) {
   const env::RunningTasks::Hold hold = running_.Take();
   std::optional<backup::Request> request;
-  if (text.size() <= kMaxBackupRequestBytes) request = backup::ParseRequest(text);
+  if (text.size() <= kMaxBackupRequestBytes) request = backup::Parse<backup::Request>(text);
   StatusOr<backup::Response> response;
   if (!request) {
     response = InvalidArgumentError("The request about the backup is malformed or too large.");

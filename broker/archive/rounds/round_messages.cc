@@ -27,8 +27,7 @@ static void Fields(auto& codec, MaybeConst<RoundCommand> auto& command) {
 }
 static void Fields(auto& codec, MaybeConst<RoundReport> auto& report) {
   codec(report.broker, report.process, report.step, report.cut, report.failed, report.shards, report.sampled,
-        report.changes, report.stale, report.transactions);
-  if (codec.has_more()) codec(report.retention);
+        report.changes, report.stale, report.transactions, report.retention);
 }
 
 uint64_t Digest(const LedPartition& led) {

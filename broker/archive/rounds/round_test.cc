@@ -184,11 +184,5 @@ TEST_F(RoundTest, UploadsGetMoreTimeOnlyIfAllAreSlow) {
   EXPECT_EQ(pacing_.upload_limit_ms, kMinUploadLimitMs);
 }
 
-TEST(RoundMessagesTest, AcceptsTheReportOfAnEarlierVersion) {
-  std::string bytes = Encode(RoundReport{.broker = NodeId(7)});
-  bytes.pop_back();  // That version does not report its retention.
-  EXPECT_EQ(DecodeRoundReport(bytes).value_or(RoundReport()).broker, NodeId(7));
-}
-
 }  // namespace
 }  // namespace dohle::archive

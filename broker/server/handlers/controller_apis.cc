@@ -143,8 +143,7 @@ env::Task<kafka::AlterPartitionResponse> HandleAlterPartition(RequestContext& co
   context.AllowNext();
   StatusOr<std::string> result = co_await services.Serve(std::move(call));
   kafka::AlterPartitionResponse response;
-  // Only the active controller may state that it does not serve a request. A sender that does not know the fields for
-  // private errors would also conclude that from an empty response.
+  // Only the active controller may state that it does not serve a request.
   if (!result.ok() && !controller.is_active()) {
     response.error_code = Code(kafka::ErrorCode::kNotController);
     co_return response;

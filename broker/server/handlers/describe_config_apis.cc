@@ -17,7 +17,6 @@
 #include "lib/base/parse_number.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/attachments.h"
-#include "lib/kafka/loss.h"
 #include "lib/kafka/messages/describe_configs_request.h"
 #include "lib/kafka/messages/describe_configs_response.h"
 #include "lib/kafka/messages/list_config_resources_request.h"
@@ -162,9 +161,6 @@ std::vector<ConfigEntry> Describe(NodeId node_id, const MetadataImage& image, co
       }
       return view.DescribeGroup(image.configs.Find(ConfigResourceType::kGroup, name));
     case ConfigResourceType::kUserRegistry:
-      result->known_view = name == kafka::kLossesResourceName ||
-                           name.starts_with(kafka::kRefillsViewPrefix) ||
-                           name.starts_with(kafka::kMarkViewPrefix);
       if (name.starts_with(kafka::kRefillsViewPrefix))
         return DescribeRefills(image, name.substr(kafka::kRefillsViewPrefix.size()), requested);
       if (name.starts_with(kafka::kMarkViewPrefix)) return DescribeMark(image, name);

@@ -64,8 +64,7 @@ The result is empty if Helm cannot look them up, as in `helm template`. */}}
 {{- join "," $absent -}}
 {{- end -}}
 
-{{/* Returns "yes" if an optional ClusterRole is enabled. The argument has the form (list . "readNodes"). Values that
-are reused from an older chart lack the key. */}}
+{{/* Returns "yes" if an optional ClusterRole is enabled. The argument has the form (list . "readNodes"). */}}
 {{- define "dohle.clusterRoleEnabled" -}}
 {{- $values := (index . 0).Values -}}
 {{- $wanted := dig (index . 1) "auto" $values.rbac | toString -}}

@@ -191,22 +191,6 @@ TEST_F(AdminTest, FailedRequestFailsAllRemainingItems) {
   EXPECT_EQ(results[2999].status().code(), StatusCode::kDeadlineExceeded);
 }
 
-TEST_F(AdminTest, AViewThatTheBrokerDoesNotKnowIsNotEmpty) {
-  bool known = false;
-  broker_->On<DescribeConfigsRequest, DescribeConfigsResponse>(
-      [&](const DescribeConfigsRequest& request, int16_t) {
-        DescribeConfigsResponse response;
-        response.results.emplace_back().resource_name = request.resources[0].resource_name;
-        response.results[0].known_view = known;
-        return response;
-      });
-  SecurityAdmin admin(*client_);
-  EXPECT_TRUE(absl::IsUnimplemented(Run(admin.DescribeRegistry("losses", {})).status()));
-  EXPECT_TRUE(Run(admin.DescribeAttachments()).ok());
-  known = true;
-  EXPECT_TRUE(Run(admin.DescribeRegistry("losses", {})).ok());
-}
-
 TEST_F(AdminTest, DescribeTopicConfigsReturnsOnlyTopicOverrides) {
   broker_->On<DescribeConfigsRequest, DescribeConfigsResponse>([](const DescribeConfigsRequest& request,
                                                                   int16_t) {

@@ -31,7 +31,7 @@ env::Task<StatusOr<std::vector<Loss>>> DescribeLosses(ClusterClient& client) {
   const auto is_apache = [](const Status& status) {
     return KafkaError(status) == ErrorCode::kInvalidRequest;
   };
-  if (!is_apache(losses.status()) && !absl::IsUnimplemented(losses.status())) co_return losses;
+  if (!is_apache(losses.status())) co_return losses;
   DOHLE_CO_ASSIGN_OR_RETURN(const ClusterView view, co_await client.View());
   Status failure;
   for (const BrokerAddress& broker : view.brokers) {

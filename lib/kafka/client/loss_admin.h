@@ -14,8 +14,8 @@ namespace dohle::kafka::client {
 // last, and the order is otherwise that of the partitions. It fails like SecurityAdmin::DescribeRegistry().
 env::Task<StatusOr<std::vector<Loss>>> DescribeLosses(ClusterClient& client, Route route);
 
-// Does the same with any broker. If that one runs Apache Kafka or an earlier Dohle, it asks the others. A cluster of
-// Apache Kafka has no losses, whereas those of an earlier Dohle are unknown.
+// Does the same with any broker. If that one runs Apache Kafka, it asks the others. A cluster of Apache Kafka has no
+// losses.
 env::Task<StatusOr<std::vector<Loss>>> DescribeLosses(ClusterClient& client);
 
 // Acknowledges all losses with these ids, or none of them. It is safe to repeat.

@@ -48,7 +48,7 @@ struct AclCreationApi {
 
 bool NamesRange(const Acl& acl) { return acl.host.find('/') != std::string::npos; }
 
-// An earlier release of Dohle or Apache Kafka stores an ACL for a range, but never applies it. A denial would then
+// Before release 4.4, Apache Kafka stores an ACL for a range, but never applies it. A denial would then
 // seem to be in effect although it protects nothing.
 env::Task<Status> CheckRangesApply(ClusterClient* client) {
   constexpr int16_t kFirstLevelWithRanges = 32;  // 4.4-IV1
@@ -281,18 +281,12 @@ env::Task<StatusOr<std::map<std::string, std::string>>> SecurityAdmin::DescribeR
     std::string resource, std::vector<std::string> keys) {
   ConfigQuery query{source_, kUserRegistryResourceType, {resource}, std::move(keys)};
   std::map<std::string, std::string> values;
-  // An earlier version knows only these two resources, and describes every other name as empty.
-  bool known = resource == kUserRegistryResourceName || resource == kAttachmentsResourceName;
   ConfigVisitor visit = [&](size_t, const DescribedConfigs& described) {
-    known |= described.known_view;
     for (const auto& config : described.configs) values.emplace(config.name.view(), View(config.value));
   };
   const std::vector<Status> statuses =
       co_await DescribeResourceConfigs(client_, std::move(query), std::move(visit));
   DOHLE_CO_RETURN_IF_ERROR(statuses.front());
-  if (!known)
-    co_return MakeStatus(StatusCode::kUnimplemented,
-                         "the broker runs a version of Dohle that is too old to report '{}'", resource);
   co_return values;
 }
 

@@ -89,7 +89,7 @@ class SecurityAdmin {
   env::Task<std::vector<Status>> AlterUserRecords(std::vector<UserRecordChange> changes);
 
   // Returns the entries of a resource with the type of the user registry, or only `keys` if that is not empty.
-  // Fails with kUnimplemented if the broker is too old for the resource, and with INVALID_REQUEST on Apache Kafka.
+  // Fails with INVALID_REQUEST on Apache Kafka.
   env::Task<StatusOr<std::map<std::string, std::string>>> DescribeRegistry(std::string resource,
                                                                            std::vector<std::string> keys);
 

@@ -109,7 +109,7 @@ TEST_F(VolumeStepsTest, GrowsAFullVolumeUpToItsLimit) {
   EXPECT_EQ(Plan(storage, nullptr), "") << "a grown volume keeps its size";
 }
 
-TEST_F(VolumeStepsTest, AnnotatesSizeOnClaimsOfOlderOperators) {
+TEST_F(VolumeStepsTest, AnnotatesSizeOnClaimsThatLackIt) {
   const ClusterResource cluster = TestCluster();
   live_ = ConvergedObjects(cluster);
   EXPECT_EQ(Plan(k10),

@@ -47,7 +47,7 @@ TEST_F(TopicOwnersTest, AnOwnerKeepsItsTopicWithoutReachingTheCluster) {
   EXPECT_EQ(Owner(older, "one"), "owner") << "even while the topic does not exist";
 }
 
-TEST_F(TopicOwnersTest, StatusesOfEarlierVersionsAreMatchedByTopicId) {
+TEST_F(TopicOwnersTest, StatusesWithoutAClusterIdAreMatchedByTopicId) {
   const auto first = Add("z", "", "T"), second = Add("a", "", "T");
   EXPECT_EQ(Owner(second, "one", "T"), "z");
   EXPECT_EQ(Owner(first, "one", "T"), "z");

@@ -28,7 +28,6 @@ EXTENSIONS = {
     ("CreateTopicsRequest", "automatic"),
     ("DescribeLogDirsResponse", "set_aside_bytes"),
     ("DescribeLogDirsResponse", "unreported_losses"),
-    ("DescribeConfigsResponse", "known_view"),
     ("FetchRequest", "reader_purpose"),
     ("FetchResponse", "compaction_state"),
     ("ListOffsetsRequest", "history_format"),

@@ -481,7 +481,7 @@ def test_private_requests_need_their_permissions(session, broker_kind):
     ):
         equal({outcome: nodes}, from_node(frame), f"the outcomes of {frame} from a node")
         equal({unimplemented: readers}, from_client(frame), f"the outcomes of {frame} from a client")
-    for operation in (0, 1, 2, 3, 4, 103, 104):
+    for operation in range(5):
         frame = json.dumps({"operation": operation}).encode()
         allowed = readers if operation < 2 else {"cluster:ALTER"}
         equal({"served": allowed}, from_client(frame), f"the outcomes of {frame} from a client")
