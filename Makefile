@@ -202,7 +202,7 @@ e2e:  ## Starts a real Kubernetes and runs the chart and the operator on it; nee
 oldest-kubernetes:  ## Plays the ordinary week of `make e2e` on the oldest supported Kubernetes; needs root
 	@tests/run e2e/test_ordinary_week -- --times --lab-kubernetes 1.29.4 $(ARGS)
 
-upgrade-tests:  ## Builds an earlier version, upgrades its Cluster on a real Kubernetes and rolls it back; needs root
+upgrade-tests:  ## Builds the first release, upgrades its Cluster on a real Kubernetes and rolls it back; needs root
 	@tests/run tests/upgrade -- --times $(ARGS)
 
 install-tests:  ## Tests the packages, the images and the README's commands in minimal Debian systems; needs root

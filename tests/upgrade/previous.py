@@ -1,6 +1,6 @@
-"""Builds the images and the chart of the version from which Dohle must be able to upgrade.
+"""Builds the images and the chart of the first release, from which Dohle must be able to upgrade.
 
-The first use compiles that commit from the history of this repository, and keeps the results in the cache
+The first use compiles that release from the history of this repository, and keeps the results in the cache
 directory. This command does only that:
 
     cd tests && PYTHONPATH=support python3 -m upgrade.previous
@@ -8,14 +8,16 @@ directory. This command does only that:
 
 import os
 import shutil
+import subprocess
 import sys
 
 from harness import packages
 from harness.process import Failure, run
 
-COMMIT = "30bb09173835c43a02de91b96991394205e1abc7"
+VERSION = "0.1.0"
+TAG = f"v{VERSION}"
 PROGRAMS = ("dohle-broker", "dohle-operator")
-REPOSITORY = "localhost/previous"  # The images have the same tag as the present ones.
+REPOSITORY = "localhost/previous"
 # Unoptimised programs compile much faster, and exceed the size that the command line of image.py allows.
 _CMAKE_OPTIONS = ("-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0", "-DDOHLE_TESTS=OFF")
 _WRITE_IMAGE = """
@@ -25,12 +27,18 @@ pathlib.Path(output).write_bytes(image.build(image.PROGRAMS[program], [binary], 
 """
 
 
+def is_tagged():
+    """Returns whether this clone has the tag of the release."""
+    tags = subprocess.run(["git", "tag", "--list", TAG], cwd=packages.ROOT, capture_output=True, check=False)
+    return bool(tags.stdout)
+
+
 def _compile(directory):
     source, build, archive = directory / "source", directory / "source/build", directory / "source.tar"
     try:
-        run(["git", "archive", f"--output={archive}", COMMIT], cwd=packages.ROOT)
+        run(["git", "archive", f"--output={archive}", TAG], cwd=packages.ROOT)
     except Failure as error:
-        raise Failure(f"The upgrade tests need a clone with the whole history: {error}") from None
+        raise Failure(f"The upgrade tests need a clone with the tag {TAG}: {error}") from None
     source.mkdir()
     run(["tar", "--extract", "--file", archive, "--directory", source])
     archive.unlink()
@@ -41,7 +49,7 @@ def _compile(directory):
 
 
 def _compiled():
-    return packages.made_once("previous-programs", COMMIT, _compile)
+    return packages.made_once("previous-programs", TAG, _compile)
 
 
 def chart():
@@ -62,7 +70,7 @@ def images():
             ]
             run([sys.executable, "-B", "-c", _WRITE_IMAGE, *words], 600, cwd=compiled / "source/packaging")
 
-    return sorted(packages.made_once("previous-images", COMMIT, make).glob("*.tar"))
+    return sorted(packages.made_once("previous-images", TAG, make).glob("*.tar"))
 
 
 if __name__ == "__main__":

@@ -19,10 +19,15 @@ from harness.users import acl, user
 from harness.world import condition, topic
 from upgrade import previous
 
-pytestmark = pytest.mark.story
+# A later version never skips the suite, so a clone without tags fails.
+UNRELEASED = VERSION == previous.VERSION and not previous.is_tagged()
+pytestmark = [
+    pytest.mark.story,
+    pytest.mark.skipif(UNRELEASED, reason=f"There is no release {previous.TAG} to upgrade from yet."),
+]
 
 TIERED, PARTITIONS = "history", 3
-PREVIOUS_IMAGE = f"{previous.REPOSITORY}/dohle-broker:0.1.0"
+PREVIOUS_IMAGE = f"{previous.REPOSITORY}/dohle-broker:{previous.VERSION}"
 PRESENT_IMAGE = f"localhost/dohle-broker:{VERSION}"
 METRIC = "kafka_server_brokertopicmetrics_{}_total"
 
