@@ -8,6 +8,7 @@
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/leader_recovery.h"
 #include "lib/base/testing/without_rule.h"
+#include "lib/kafka/format_feature.h"
 #include "lib/kafka/link_properties.h"
 
 namespace dohle::controller {
@@ -351,7 +352,7 @@ TEST_F(BrokersTest, RefusesABrokerThatWouldWriteToAMirror) {
                     "{}");
   auto registration = Registration(4, 77, -1);
   EXPECT_EQ(Register(registration), ErrorCode::kUnsupportedVersion);
-  registration.features.emplace_back().name = std::string(kafka::kLinkFeature);
+  registration.features.emplace_back().name = std::string(kafka::kFormatFeature);
   EXPECT_EQ(Register(registration), ErrorCode::kNone);
 }
 

@@ -5,6 +5,7 @@
 
 #include "broker/controller/tiered_topics.h"
 #include "lib/base/log.h"
+#include "lib/kafka/format_feature.h"
 #include "lib/kafka/reader.h"
 #include "lib/kafka/writer.h"
 
@@ -32,8 +33,7 @@ ApiError RefuseKeyGrowth(std::string_view topic, const std::string& reason) {
 std::optional<std::string> UnreadyForKeyGrowth(const DecisionContext& context, const TopicImage& topic) {
   constexpr std::string_view kUpgrade = "does not support that. Run a current version of Dohle on all nodes.";
   for (const auto& [id, broker] : context.image.cluster.brokers) {
-    if (!broker.features.contains(kafka::kKeyOrderFeature))
-      return fmt::format("Broker {} {}", id.value(), kUpgrade);
+    if (!kafka::RunsDohle(broker)) return fmt::format("Broker {} {}", id.value(), kUpgrade);
     if (!broker.fenced) continue;
     return fmt::format(
         "Broker {} is fenced, and could still tell producers the old number of partitions. Try again when it "
@@ -42,7 +42,7 @@ std::optional<std::string> UnreadyForKeyGrowth(const DecisionContext& context, c
   }
   for (const VoterState& voter : context.voters) {
     const metadata::ControllerRegistration* registered = context.image.cluster.controllers.Find(voter.id);
-    if (registered != nullptr && !registered->features.contains(kafka::kKeyOrderFeature))
+    if (registered != nullptr && !kafka::RunsDohle(*registered))
       return fmt::format("Controller {} {}", voter.id.value(), kUpgrade);
   }
   for (const auto& [index, partition] : topic.partitions) {

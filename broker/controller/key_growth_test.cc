@@ -5,6 +5,7 @@
 
 #include "broker/controller/configs.h"
 #include "broker/controller/testing/test_cluster.h"
+#include "lib/kafka/format_feature.h"
 
 namespace dohle::controller {
 namespace {
@@ -15,7 +16,7 @@ class KeyGrowthTest : public ::testing::Test {
     cluster_.AddBrokers({1, 2});
     for (const int id : {1, 2}) {
       metadata::BrokerRegistration broker = *cluster_.image().cluster.Broker(NodeId(id));
-      broker.features[std::string(kafka::kKeyOrderFeature)] = {0, 1};
+      broker.features[std::string(kafka::kFormatFeature)] = {0, 0};
       cluster_.Set(broker);
     }
     topic_ = cluster_.AddTopic("t", {testing::Ids({1, 2}), testing::Ids({2, 1})});

@@ -6,6 +6,7 @@
 #include "broker/controller/partition_change.h"
 #include "broker/controller/testing/test_cluster.h"
 #include "broker/metadata/replica_sync.h"
+#include "lib/kafka/format_feature.h"
 
 namespace dohle::controller {
 namespace {
@@ -65,7 +66,7 @@ TEST_F(ReassignmentsTest, FirstAddsTheNewReplicas) {
 TEST_F(ReassignmentsTest, RemovingReplicasWaitsUntilTheLeaderConfirmsTheSync) {
   for (const int id : {1, 2, 3}) {
     metadata::BrokerRegistration broker = *cluster.image().cluster.Broker(NodeId(id));
-    broker.features[std::string(metadata::kReplicaSyncFeature)] = {0, 1};
+    broker.features[std::string(kafka::kFormatFeature)] = {0, 0};
     cluster.Set(broker);
   }
   const auto propose = [this](std::vector<int32_t> isr) {

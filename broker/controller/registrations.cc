@@ -10,10 +10,9 @@
 #include "broker/metadata/format.h"
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/registration_fields.h"
-#include "broker/metadata/replica_sync.h"
 #include "lib/base/rule.h"
 #include "lib/env/limited_log.h"
-#include "lib/kafka/key_order.h"
+#include "lib/kafka/format_feature.h"
 #include "lib/kafka/link_properties.h"
 
 namespace dohle::controller {
@@ -68,9 +67,9 @@ ApiError CheckFeatures(const MetadataImage& image, const SupportedFeatures& feat
   return ApiError();
 }
 
-// A broker that does not know mirrors would let producers write to them, and would delete their records by retention.
+// A broker of Apache Kafka would let producers write to them, and would delete their records by retention.
 ApiError CheckMirrors(const MetadataImage& image, const SupportedFeatures& features) {
-  if (features.contains(kafka::kLinkFeature)) return ApiError();
+  if (features.contains(kafka::kFormatFeature)) return ApiError();
   for (const auto& [id, topic] : image.topics.by_id) {
     if (!image.configs.Topic(topic.name).contains(kafka::kLinkSourceProperty)) continue;
     return MakeApiError(
@@ -230,9 +229,7 @@ Decision<kafka::UnregisterBrokerResponse> UnregisterBroker(const DecisionContext
 std::optional<kafka::ControllerRegistrationRequest> NeededRegistration(const MetadataImage& image,
                                                                        const ControllerConfig& config) {
   if (image.features.metadata_version() < kControllerRegistrationVersion) return std::nullopt;
-  metadata::SupportedFeatures features = metadata::NodeFeatures(config.max_format_level);
-  features[std::string(metadata::kReplicaSyncFeature)] = {0, 1};
-  features[std::string(kafka::kKeyOrderFeature)] = {0, 1};
+  const metadata::SupportedFeatures features = metadata::RegisteredFeatures(config.max_format_level);
   const metadata::ControllerRegistration* registered = image.cluster.controllers.Find(config.node_id);
   if (registered != nullptr && registered->incarnation_id == config.incarnation_id &&
       registered->endpoints == config.endpoints && registered->features == features) {

@@ -36,11 +36,12 @@ std::optional<int16_t> MetadataVersionByName(std::string_view name);
 // Returns whether a downgrade from level `from` to level `to` would change the meaning of metadata records.
 bool MetadataChangedBetween(int16_t to, int16_t from);
 
-// Returns the feature levels that this build supports. They are reported in BrokerRegistration,
-// ControllerRegistration and ApiVersions.
+// Returns the feature levels that this build supports. They are reported in ApiVersions.
 const SupportedFeatures& BrokerSupportedFeatures();
 // Returns the same for a node that supports Dohle's own formats up to `max_format_level`.
 SupportedFeatures NodeFeatures(int16_t max_format_level);
+// Returns the features with which such a node registers. They always include the format level (see kafka::RunsDohle()).
+SupportedFeatures RegisteredFeatures(int16_t max_format_level);
 
 struct FormatOptions {
   std::string cluster_id;

@@ -64,6 +64,12 @@ SupportedFeatures NodeFeatures(int16_t max_format_level) {
   return supported;
 }
 
+SupportedFeatures RegisteredFeatures(int16_t max_format_level) {
+  SupportedFeatures features = NodeFeatures(max_format_level);
+  features[std::string(kafka::kFormatFeature)] = {0, max_format_level};
+  return features;
+}
+
 const SupportedFeatures& BrokerSupportedFeatures() {
   static const SupportedFeatures kSupported = NodeFeatures(kafka::kMaxFormatLevel);
   return kSupported;

@@ -2,21 +2,18 @@
 #pragma once
 
 #include <algorithm>
-#include <string_view>
 
 #include "broker/metadata/image.h"
+#include "lib/kafka/format_feature.h"
 
 namespace dohle::metadata {
 
-// Every broker and controller of Dohle registers with this feature, which is never finalized (see object_storage_feature.h).
-inline constexpr std::string_view kReplicaSyncFeature = "dohle.replica.sync.version";
-
-// Returns false if one of `brokers` is registered without kReplicaSyncFeature.
+// Returns false if one of `brokers` runs Apache Kafka.
 template <typename NodeIds>
 bool AllSyncTheirReplicas(const MetadataImage& image, const NodeIds& brokers) {
   return std::ranges::all_of(brokers, [&image](NodeId id) {
     const BrokerRegistration* broker = image.cluster.Broker(id);
-    return broker == nullptr || broker->features.contains(kReplicaSyncFeature);
+    return broker == nullptr || kafka::RunsDohle(*broker);
   });
 }
 
@@ -25,7 +22,7 @@ inline bool MayRemoveReplicasAtOnce(const MetadataImage& image) {
   constexpr int16_t kFirstVersionWithControllers = 15;  // Before 3.7-IV0, controllers do not register.
   const int16_t version = image.features.metadata_version();
   for (const auto& [id, controller] : image.cluster.controllers) {
-    if (!controller.features.contains(kReplicaSyncFeature)) return true;
+    if (!kafka::RunsDohle(controller)) return true;
   }
   return version > 0 && version < kFirstVersionWithControllers;
 }

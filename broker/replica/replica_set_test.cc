@@ -12,6 +12,7 @@
 #include "broker/replica/testing/test_replica_set.h"
 #include "broker/storage/tiered/tier_state.h"
 #include "lib/base/testing/test_sanitized.h"
+#include "lib/kafka/format_feature.h"
 #include "tests/support/processor_time.h"
 
 namespace dohle::replica {
@@ -385,7 +386,7 @@ TEST_F(ReplicaSetTest, FlushesOnceInTheBackgroundWhenABrokerIsFenced) {
 TEST_F(ReplicaSetTest, AReplicaThatMovesToApacheKafkaIsSetAside) {
   Register(Uuid(), kTwo);
   Register(Uuid(), kThree);
-  image_->cluster.brokers.FindMutable(kThree)->features[std::string(metadata::kReplicaSyncFeature)] = {0, 1};
+  image_->cluster.brokers.FindMutable(kThree)->features[std::string(kafka::kFormatFeature)] = {0, 0};
   Publish(true);
   for (int i = 0; i < 2; ++i) Assign(i, {kSelf}, kSelf);
   Publish();

@@ -4,10 +4,10 @@
 
 #include "broker/metadata/endpoint_of.h"
 #include "broker/metadata/losses.h"
-#include "broker/metadata/replica_sync.h"
 #include "broker/server/adapters/replication_context.h"
 #include "broker/server/config/broker_config.h"
 #include "broker/server/dynamic_config/topic_log_config.h"
+#include "lib/kafka/format_feature.h"
 
 namespace dohle {
 
@@ -108,8 +108,7 @@ void DataPlane::MakeFetchers() {
   options.dohle_epoch_of = [this](NodeId leader) -> std::optional<BrokerEpoch> {
     const metadata::ImagePtr image = components_.metadata.Current();
     const metadata::BrokerRegistration* broker = image->cluster.Broker(leader);
-    if (broker == nullptr || broker->fenced || !broker->features.contains(metadata::kReplicaSyncFeature))
-      return std::nullopt;
+    if (broker == nullptr || broker->fenced || !kafka::RunsDohle(*broker)) return std::nullopt;
     return broker->epoch;
   };
   options.count_brokers = [this] {

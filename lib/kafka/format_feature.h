@@ -10,4 +10,8 @@ inline constexpr std::string_view kFormatFeature = "dohle.format.version";
 // The highest level that this version can read and write.
 inline constexpr int16_t kMaxFormatLevel = 0;
 
+// Returns whether the registration of a broker or controller belongs to Dohle. Every node of Dohle registers with
+// kFormatFeature, even if it supports only level 0. Apache Kafka's controllers store such a registration unchanged.
+bool RunsDohle(const auto& registration) { return registration.features.contains(kFormatFeature); }
+
 }  // namespace dohle::kafka

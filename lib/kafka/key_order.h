@@ -91,8 +91,6 @@ struct PartitionerCheck {
 
 // Only the controller writes this topic setting. Its value is an encoded KeyGrowths.
 inline constexpr std::string_view kGrowthsProperty = "dohle.key.order.growths";
-// Every broker that implements this file registers with this feature, which is never finalized.
-inline constexpr std::string_view kKeyOrderFeature = "dohle.key.order.version";
 // CreatePartitions returns this error, with the reason and the remedy, if it cannot keep the order.
 inline constexpr ErrorCode kGrowthRefused = ErrorCode::kPolicyViolation;
 // The barriers of more partitions might not fit into a setting.

@@ -14,8 +14,6 @@ inline constexpr std::string_view kLinkResultProperty = "dohle.link.result";
 
 // This resource has the type of the user registry. It maps each promoted topic to the id of its source cluster.
 inline constexpr std::string_view kPromotionsResourceName = "promotions";
-// Every broker that knows mirrors registers with this feature, which is never finalized.
-inline constexpr std::string_view kLinkFeature = "dohle.link.version";
 
 // Returns whether clients can neither set nor remove the setting `name`.
 constexpr bool IsLinkRecord(std::string_view name) {

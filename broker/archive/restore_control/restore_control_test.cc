@@ -11,6 +11,7 @@
 #include "broker/metadata/object_storage_feature.h"
 #include "broker/storage/producers/producer_state.h"
 #include "lib/env/sim/run_in_world.h"
+#include "lib/kafka/format_feature.h"
 
 namespace dohle::archive {
 namespace {
@@ -319,7 +320,7 @@ TEST_F(RestoreControlTest, ATopicOfAnotherClusterNeedsNoStoreAndHoldsNoPoint) {
   request_.bucket = backup::Bucket{"s3://other"};
   EXPECT_EQ(Begin(), StatusCode::kFailedPrecondition);
   metadata::BrokerRegistration broker = *target_.image().cluster.Broker(NodeId(1));
-  broker.features[std::string(metadata::kTopicRestoreFeature)] = {0, 1};
+  broker.features[std::string(kafka::kFormatFeature)] = {0, 0};
   target_.Set(broker);
   ASSERT_EQ(Begin(), StatusCode::kOk);
   EXPECT_FALSE(target_.image().configs.Topic("copy").contains("remote.storage.enable"));

@@ -7,10 +7,10 @@
 #include "broker/controller/create_topics.h"
 #include "broker/controller/partition_change.h"
 #include "broker/controller/tiered_topics.h"
-#include "broker/metadata/object_storage_feature.h"
 #include "broker/storage/producers/producer_state.h"
 #include "lib/base/check.h"
 #include "lib/base/parse_number.h"
+#include "lib/kafka/format_feature.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/link_properties.h"
 #include "lib/kafka/settings/config_def.h"
@@ -181,7 +181,7 @@ Status CheckTopicRestore(const MetadataImage& image, const backup::Request& requ
   DOHLE_RETURN_IF_ERROR(CheckRestoredName(image, request.target_topic, request.replacement_id != 0));
   if (request.bucket) {
     for (const auto& [id, broker] : image.cluster.brokers) {
-      if (broker.features.contains(metadata::kTopicRestoreFeature)) continue;
+      if (kafka::RunsDohle(broker)) continue;
       return FailedPreconditionError(
           "Broker {} cannot read the backup of another cluster. Run a current version of Dohle on it, or "
           "unregister it.",

@@ -14,6 +14,7 @@
 #include "broker/storage/producers/producer_state.h"
 #include "lib/base/log.h"
 #include "lib/base/parse_number.h"
+#include "lib/kafka/format_feature.h"
 #include "lib/kafka/link_properties.h"
 
 namespace dohle::link {
@@ -65,7 +66,7 @@ ApiError CheckRoomForMirrors(const MetadataImage& image) {
 ApiError CreateMirror(const DecisionContext& context, const SourceView& source, const std::string& name,
                       RecordList* records) {
   for (const auto& [id, broker] : context.image.cluster.brokers) {
-    if (broker.features.contains(kafka::kLinkFeature)) continue;
+    if (kafka::RunsDohle(broker)) continue;
     return controller::MakeApiError(kafka::ErrorCode::kPolicyViolation,
                                     "Broker {} does not know the link. Upgrade or unregister it.",
                                     id.value());

@@ -11,6 +11,7 @@
 #include "broker/link/control/link_status.h"
 #include "broker/link/source_access.h"
 #include "broker/storage/producers/producer_state.h"
+#include "lib/kafka/format_feature.h"
 #include "lib/kafka/link_properties.h"
 
 namespace dohle::link {
@@ -24,7 +25,7 @@ class LinkDecisionsTest : public ::testing::Test, public controller::TopicReserv
     for (const int id : {1, 2}) {
       cluster_.AddBroker(id);
       metadata::BrokerRegistration broker = *image().cluster.Broker(NodeId(id));
-      broker.features[std::string(kafka::kLinkFeature)] = {0, 1};
+      broker.features[std::string(kafka::kFormatFeature)] = {0, 0};
       cluster_.Set(broker);
     }
     cluster_.AddTopic("__consumer_offsets", {controller::testing::Ids({1}), controller::testing::Ids({2})});

@@ -8,7 +8,6 @@
 #include "broker/metadata/format.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/object_storage_feature.h"
-#include "broker/metadata/replica_sync.h"
 #include "broker/replica/loss/loss_watcher.h"
 #include "broker/replica/replica_set.h"
 #include "broker/server/node/awaited_heartbeats.h"
@@ -19,8 +18,6 @@
 #include "lib/base/log.h"
 #include "lib/env/env.h"
 #include "lib/kafka/error_code.h"
-#include "lib/kafka/key_order.h"
-#include "lib/kafka/link_properties.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_request.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_response.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
@@ -145,7 +142,7 @@ env::Task<Status> Registration::RegisterOnce() {
                                  .port = endpoint.port,
                                  .security_protocol = endpoint.security_protocol});
   }
-  for (const auto& [name, range] : metadata::NodeFeatures(options_.max_format_level)) {
+  for (const auto& [name, range] : metadata::RegisteredFeatures(options_.max_format_level)) {
     request.features.push_back({.name = kafka::Text::Copy(name),
                                 .min_supported_version = range.min,
                                 .max_supported_version = range.max});
@@ -154,14 +151,6 @@ env::Task<Status> Registration::RegisterOnce() {
     request.features.push_back(
         {.name = metadata::kObjectStorageFeature, .min_supported_version = 0, .max_supported_version = 1});
   }
-  request.features.push_back(
-      {.name = metadata::kTopicRestoreFeature, .min_supported_version = 0, .max_supported_version = 1});
-  request.features.push_back(
-      {.name = metadata::kReplicaSyncFeature, .min_supported_version = 0, .max_supported_version = 1});
-  request.features.push_back(
-      {.name = kafka::kKeyOrderFeature, .min_supported_version = 0, .max_supported_version = 1});
-  request.features.push_back(
-      {.name = kafka::kLinkFeature, .min_supported_version = 0, .max_supported_version = 1});
   if (options_.restore_source) {
     request.features.push_back(
         {.name = metadata::kRestoreSourceFeature, .min_supported_version = 0, .max_supported_version = 1});
