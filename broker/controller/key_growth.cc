@@ -5,9 +5,9 @@
 
 #include "broker/controller/tiered_topics.h"
 #include "lib/base/log.h"
+#include "lib/kafka/codec.h"
 #include "lib/kafka/format_feature.h"
-#include "lib/kafka/reader.h"
-#include "lib/kafka/writer.h"
+#include "lib/kafka/messages/dohle_key_report.h"
 
 namespace dohle::controller {
 namespace {
@@ -128,48 +128,38 @@ void KeyReport::Prepared::Add(const Prepared& other) {
 }
 
 std::string KeyReport::Encode() const {
-  kafka::Writer writer;
-  writer.Int32(broker.value());
-  writer.Int64(metadata_offset.value());
-  writer.Int32(static_cast<int32_t>(prepared.size()));
+  kafka::DohleKeyReport message;
+  message.broker = broker.value();
+  message.metadata_offset = metadata_offset.value();
   for (const auto& [topic, found] : prepared) {
-    writer.WriteUuid(topic);
-    for (const int32_t matching : found.keys) writer.Int32(matching);
-    for (const std::string& producer : found.mismatching_producers)
-      writer.String(producer, /*flexible=*/true);
+    auto& entry = message.prepared.emplace_back();
+    entry.topic_id = topic;
+    for (size_t i = 0; i < found.keys.size(); ++i)
+      entry.partitioners.push_back({found.keys[i], found.mismatching_producers[i]});
   }
-  writer.Int32(static_cast<int32_t>(barriers.size()));
-  for (const Barrier& barrier : barriers) {
-    writer.WriteUuid(barrier.topic);
-    writer.Int32(barrier.partition.value());
-    writer.Int32(barrier.leader_epoch.value());
-    writer.Int32(barrier.count);
-    writer.Int64(barrier.offset.value());
-  }
-  return writer.Finish().bytes;
+  for (const auto& [topic, partition, epoch, count, offset] : barriers)
+    message.barriers.push_back({topic, partition.value(), epoch.value(), count, offset.value()});
+  return kafka::EncodeVersionPrefixed(message, 0);
 }
 
 std::optional<KeyReport> KeyReport::Decode(std::string_view body) {
   constexpr int32_t kEnoughKeys = 1'000;  // This keeps the sum over all brokers small.
   constexpr size_t kMaxNameBytes = 128;
-  kafka::Reader reader(body);
-  KeyReport report;
-  report.broker = NodeId(reader.Int32());
-  report.metadata_offset = Offset(reader.Int64());
-  for (int32_t left = reader.Int32(); left > 0 && reader.ok(); --left) {
-    Prepared& found = report.prepared[reader.ReadUuid()];
-    for (int32_t& matching : found.keys)
-      matching = std::clamp(reader.Int32(), kafka::kKeysMismatch, kEnoughKeys);
-    for (std::string& producer : found.mismatching_producers)
-      producer = reader.String(/*flexible=*/true).view().substr(0, kMaxNameBytes);
+  kafka::DohleKeyReport message;
+  if (!kafka::DecodeVersionPrefixed(body, &message).ok()) return std::nullopt;
+  KeyReport report{NodeId(message.broker), Offset(message.metadata_offset), {}, {}};
+  for (const auto& [topic, partitioners] : message.prepared) {
+    Prepared& found = report.prepared[topic];
+    if (partitioners.size() < found.keys.size()) return std::nullopt;
+    for (size_t i = 0; i < found.keys.size(); ++i) {
+      found.keys[i] = std::clamp(partitioners[i].matching_keys, kafka::kKeysMismatch, kEnoughKeys);
+      found.mismatching_producers[i] = partitioners[i].mismatching_producer.view().substr(0, kMaxNameBytes);
+    }
   }
-  for (int32_t left = reader.Int32(); left > 0 && reader.ok(); --left) {
-    const Barrier barrier{reader.ReadUuid(), PartitionIndex(reader.Int32()), LeaderEpoch(reader.Int32()),
-                          reader.Int32(), Offset(reader.Int64())};
-    if (barrier.offset < Offset(0)) return std::nullopt;
-    report.barriers.push_back(barrier);
+  for (const auto& [topic, partition, epoch, count, offset] : message.barriers) {
+    if (offset < 0) return std::nullopt;
+    report.barriers.push_back({topic, PartitionIndex(partition), LeaderEpoch(epoch), count, Offset(offset)});
   }
-  if (!reader.ok()) return std::nullopt;
   return report;
 }
 

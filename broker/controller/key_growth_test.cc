@@ -5,7 +5,9 @@
 
 #include "broker/controller/configs.h"
 #include "broker/controller/testing/test_cluster.h"
+#include "lib/kafka/codec.h"
 #include "lib/kafka/format_feature.h"
+#include "lib/kafka/messages/dohle_key_report.h"
 
 namespace dohle::controller {
 namespace {
@@ -188,6 +190,22 @@ TEST_F(KeyGrowthTest, AfterAGrowthAClientCanOnlyGiveUpTheOrderExplicitly) {
   EXPECT_EQ(Stored(), "4");
   EXPECT_EQ(Prepare(5), "");
   EXPECT_EQ(Stored(), "5");
+}
+
+TEST_F(KeyGrowthTest, ChecksTheValuesOfAReport) {
+  const KeyReport::Prepared found{{INT32_MAX, -7, 2}, {"", std::string(40'000, 'p'), ""}};
+  KeyReport report{NodeId(1), Offset(5), {{topic_, found}}, {}};
+  const KeyReport::Prepared decoded = KeyReport::Decode(report.Encode()).value().prepared.at(topic_);
+  EXPECT_EQ(decoded.keys, (kafka::MatchingKeys{1'000, kafka::kKeysMismatch, 2}));
+  EXPECT_EQ(decoded.mismatching_producers[1].size(), 128u);
+  report.barriers.push_back({topic_, PartitionIndex(0), LeaderEpoch(0), 4, Offset(-1)});
+  EXPECT_FALSE(KeyReport::Decode(report.Encode()).has_value());
+}
+
+TEST_F(KeyGrowthTest, RejectsAReportThatLacksAPartitioner) {
+  kafka::DohleKeyReport message;
+  message.prepared.emplace_back().partitioners.resize(kafka::kPartitioners.size() - 1);
+  EXPECT_FALSE(KeyReport::Decode(kafka::EncodeVersionPrefixed(message, 0)).has_value());
 }
 
 TEST_F(KeyGrowthTest, RejectsATruncatedReport) {

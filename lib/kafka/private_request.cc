@@ -19,20 +19,17 @@ const PrivateApiInfo* FindPrivateApi(PrivateApi api) {
   return nullptr;
 }
 
-bool BodyIncludesKey(PrivateApi api) { return api == PrivateApi::kBackup; }
-
 }  // namespace
 
 Text FramePrivateRequest(PrivateApi api, std::string body) {
-  if (!BodyIncludesKey(api)) body.insert(body.begin(), static_cast<char>(api));
-  DOHLE_CHECK(body.starts_with(static_cast<char>(api)));
+  body.insert(body.begin(), static_cast<char>(api));
   return Text(std::move(body));
 }
 
 const PrivateApiInfo* ParsePrivateRequest(PrivateRoute route, std::string_view* field) {
   const PrivateApiInfo* info = field->empty() ? nullptr : FindPrivateApi(PrivateApi{field->front()});
   if (info == nullptr || info->route != route) return nullptr;
-  if (!BodyIncludesKey(info->api)) field->remove_prefix(1);
+  field->remove_prefix(1);
   return info;
 }
 

@@ -15,16 +15,16 @@ TEST(PrivateRequestTest, TheFramesNeverChange) {
   EXPECT_EQ(FramePrivateRequest(PrivateApi::kLosses, "a").view(), "\3a");
   EXPECT_EQ(FramePrivateRequest(PrivateApi::kLinkReport, "a").view(), "\5a");
   EXPECT_EQ(FramePrivateRequest(PrivateApi::kLink, "a").view(), "\6a");
-  EXPECT_EQ(FramePrivateRequest(PrivateApi::kBackup, "{}").view(), "{}");
+  EXPECT_EQ(FramePrivateRequest(PrivateApi::kBackup, "a").view(), "\7a");
 }
 
 TEST(PrivateRequestTest, AClientCanReachOnlyTheBackupAndTheLink) {
   for (int key = 0; key < 256; ++key) {
     const std::string frame = {static_cast<char>(key), '}'};
     std::string_view field = frame;
-    EXPECT_EQ(ParsePrivateRequest(PrivateRoute::kFromClient, &field) != nullptr, frame == "{}" || key == 6)
-        << key;
-    EXPECT_EQ(field, key == 6 ? "}" : frame);
+    const bool for_clients = key == 6 || key == 7;
+    EXPECT_EQ(ParsePrivateRequest(PrivateRoute::kFromClient, &field) != nullptr, for_clients) << key;
+    EXPECT_EQ(field, for_clients ? "}" : frame);
     field = frame;
     if (const PrivateApiInfo* info = ParsePrivateRequest(PrivateRoute::kFromNode, &field)) {
       EXPECT_EQ(info->permission, AclOperation::kClusterAction) << key;

@@ -5,9 +5,12 @@
 //   permission  The operation on the cluster that the sender needs.
 //   advice      The error that the sender gets if the active controller does not serve the request.
 //
-// The bodies consist of the types that the journal and the metadata store, so they share the codecs of those types.
-// A later version may add fields, but it must accept a body without them. If ignoring a new field would change the
-// meaning of a request, an earlier version must refuse that request.
+// Describe the body of a new request in a file dohle_*.schema. The catalog and the rounds instead use the journal's
+// codec, because they consist of its types. The backup and the link use JSON, because they consist of types that the
+// metadata stores and the programs print as JSON.
+//
+// A later release may add fields, but it must accept a body without them. If ignoring a new field would change the
+// meaning of a request, that release must use a new version of the body or a new key.
 
 // Sends a CatalogRequest, and returns a CatalogResponse (broker/archive/journal/catalog_messages.h).
 DOHLE_PRIVATE_REQUEST(kCatalog, 0, kFromNode, kClusterAction,
@@ -25,7 +28,7 @@ DOHLE_PRIVATE_REQUEST(kRestoreReport, 2, kFromNode, kClusterAction,
 DOHLE_PRIVATE_REQUEST(kLosses, 3, kFromNode, kClusterAction,
                       "It does not record losses. Run a current version of Dohle on all controllers.")
 
-// Sends a controller::KeyReport (broker/controller/key_growth.h), and returns an arbitrary text once it is applied.
+// Sends a DohleKeyReport, and returns an arbitrary text once it is applied.
 DOHLE_PRIVATE_REQUEST(kKeyOrder, 4, kFromNode, kClusterAction,
                       "It cannot keep the order of keys. Run a current version of Dohle on all controllers.")
 
@@ -37,7 +40,7 @@ DOHLE_PRIVATE_REQUEST(kLinkReport, 5, kFromNode, kClusterAction,
 DOHLE_PRIVATE_REQUEST(kLink, 6, kFromClient, kDescribe,
                       "The active controller has no link. Run a current version of Dohle on all nodes.")
 
-// Sends a backup::Request, and returns a backup::Response (lib/backup/messages.h). The request is a JSON object,
-// whose opening brace is also the key. The operations that verify or restore additionally need ALTER.
-DOHLE_PRIVATE_REQUEST(kBackup, '{', kFromClient, kDescribe,
+// Sends a backup::Request, and returns a backup::Response (lib/backup/messages.h). The operations that verify or
+// restore additionally need ALTER.
+DOHLE_PRIVATE_REQUEST(kBackup, 7, kFromClient, kDescribe,
                       "The active controller has no backups. Run a current version of Dohle on all nodes.")

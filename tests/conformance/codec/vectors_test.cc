@@ -37,7 +37,9 @@ std::string_view Sized(Reader& reader) { return reader.Raw(static_cast<size_t>(r
 
 TEST(VectorsTest, MessagesDecodePrintAndEncodeLikeKafkas) {
   std::map<std::string_view, MessageInfo> infos;
-  for (const MessageInfo& info : AllMessages()) infos.emplace(info.name, info);
+  for (const MessageInfo& info : AllMessages()) {
+    if (!info.name.starts_with("Dohle")) infos.emplace(info.name, info);  // Apache Kafka lacks the others.
+  }
   std::set<std::pair<std::string_view, int16_t>> seen;
   size_t printed = 0;
   const std::string file = ReadFile("messages.bin");

@@ -205,7 +205,8 @@ def read_ours(schema_directory):
         message = parse_schema(path)
         if path.stem != snake_case(message.name):
             raise SystemExit(f"{path.name} defines {message.name}, which does not match the file name")
-        messages[message.name] = message
+        if not message.name.startswith("Dohle"):  # Apache Kafka lacks these messages.
+            messages[message.name] = message
     return messages
 
 

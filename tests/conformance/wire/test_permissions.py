@@ -482,7 +482,7 @@ def test_private_requests_need_their_permissions(session, broker_kind):
         equal({outcome: nodes}, from_node(frame), f"the outcomes of {frame} from a node")
         equal({unimplemented: readers}, from_client(frame), f"the outcomes of {frame} from a client")
     for operation in range(5):
-        frame = json.dumps({"operation": operation}).encode()
+        frame = b"\7" + json.dumps({"operation": operation}).encode()
         allowed = readers if operation < 2 else {"cluster:ALTER"}
         equal({"served": allowed}, from_client(frame), f"the outcomes of {frame} from a client")
         equal({unimplemented: nodes}, from_node(frame), f"the outcomes of {frame} from a node")

@@ -12,6 +12,7 @@
 #include "lib/kafka/messages/metadata_response.h"
 #include "lib/kafka/messages/offset_fetch_request.h"
 #include "lib/kafka/messages/offset_fetch_response.h"
+#include "lib/kafka/private_request.h"
 #include "lib/kafka/record.h"
 #include "tests/sim/archive.h"
 #include "tests/sim/transactions/reader.h"
@@ -134,7 +135,7 @@ env::Task<StatusOr<TopicList>> ListTopics(Client* client) {
 env::Task<StatusOr<backup::Response>> CallBackup(Client* client, backup::Request request) {
   kafka::ListPartitionReassignmentsRequest carrier;
   carrier.topics.emplace();
-  carrier.private_request = kafka::Text(backup::Encode(request));
+  carrier.private_request = kafka::FramePrivateRequest(kafka::PrivateApi::kBackup, backup::Encode(request));
   const auto response = co_await client->Call<kafka::ListPartitionReassignmentsResponse>(
       RequestTarget::Any(), std::move(carrier), 0);
   if (!response.ok()) co_return UnavailableError("{}", Message(response.status()));
