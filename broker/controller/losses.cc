@@ -215,8 +215,10 @@ ApiError AcknowledgeLoss(const DecisionContext& context, const std::string& id, 
   if (entry == entries.end()) {
     return ApiError(ErrorCode::kInvalidConfig, "There is no loss with this id. List the losses again.");
   }
-  if (!kafka::ParseLoss(entry->second).acknowledged())
-    records->push_back(LossChange(id, kafka::WithAcknowledgement(entry->second, context.wall_ms)));
+  Loss loss = kafka::ParseLoss(entry->second);
+  if (loss.acknowledged()) return ApiError();
+  loss.acknowledged_ms = std::max<int64_t>(context.wall_ms, 1);
+  records->push_back(LossChange(id, FormatLoss(loss)));
   return ApiError();
 }
 
@@ -225,8 +227,11 @@ RecordList RestorePointRecords(const MetadataImage& image,
   RecordList records;
   for (const auto& [id, text] : metadata::LossEntries(image)) {
     const auto point = points.find(id);
-    if (point != points.end() && !kafka::ParseLoss(text).restore_point)
-      records.push_back(StoredLossChange(id, kafka::WithRestorePoint(text, point->second)));
+    if (point == points.end()) continue;
+    Loss loss = kafka::ParseLoss(text);
+    if (loss.restore_point) continue;
+    loss.restore_point = point->second;
+    records.push_back(StoredLossChange(id, FormatLoss(loss)));
   }
   return records;
 }

@@ -8,7 +8,6 @@
 #include "broker/controller/losses.h"
 #include "broker/metadata/losses.h"
 #include "lib/base/rule.h"
-#include "lib/base/text_list.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 
@@ -74,15 +73,13 @@ env::Task<void> LossPlane::Report(std::vector<kafka::Loss> losses) {
   const int64_t room = RoomForLosses(*components_.metadata_log.cache().Current());
   losses.resize(
       static_cast<size_t>(std::clamp<int64_t>(room, 0, std::min(kMaxLossesPerRequest, std::ssize(losses)))));
-  std::string request;
-  for (const kafka::Loss& loss : losses) request += FormatLoss(loss) + "\n";
-  if (request.empty()) {
+  if (losses.empty()) {
     log::LimitedWarning("replica",
                         "Further lost records cannot be reported until the listed losses are acknowledged.");
     co_return;
   }
   // The response does not matter, because the watcher repeats a loss until the metadata has it.
-  const StatusOr<std::string> response = co_await link_.Send(std::move(request));
+  const StatusOr<std::string> response = co_await link_.Send(kafka::EncodeLosses(losses));
   if (absl::IsUnimplemented(response.status())) {
     log::LimitedWarning("replica", "Lost records cannot be reported to the active controller yet. {}",
                         Message(response.status()));
@@ -91,10 +88,9 @@ env::Task<void> LossPlane::Report(std::vector<kafka::Loss> losses) {
 
 env::Task<StatusOr<std::string>> LossPlane::Serve(server::PrivateCall call) {
   const env::RunningTasks::Hold running = running_.Take();
-  std::vector<kafka::Loss> losses;
-  for (const std::string_view line : NonEmptyParts(call.body, '\n')) {
-    if (std::ssize(losses) < kMaxLossesPerRequest) losses.push_back(kafka::ParseLoss(line));
-  }
+  std::vector<kafka::Loss> losses = kafka::DecodeLosses(call.body, kMaxLossesPerRequest);
+  if (losses.empty())
+    co_return absl::InvalidArgumentError("The report of lost records is malformed or empty.");
   controller::DecisionRunner::Decide decide = [&losses](const controller::DecisionContext& context) {
     controller::Changes changes;
     controller::AppendLosses(context, losses, &changes.records);

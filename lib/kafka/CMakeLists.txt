@@ -76,7 +76,7 @@ dohle_library(kafka
 
 dohle_library(kafka_loss PROFILE compact
   SRCS loss.cc
-  DEPS base)
+  DEPS kafka)
 
 dohle_test(kafka_loss_test
   SRCS loss_test.cc

@@ -6,8 +6,9 @@
 #include <iterator>
 
 #include "absl/time/time.h"
-#include "lib/base/parse_number.h"
-#include "lib/base/text_list.h"
+#include "lib/kafka/codec.h"
+#include "lib/kafka/messages/dohle_losses.h"
+#include "lib/kafka/setting_text.h"
 
 namespace dohle::kafka {
 namespace {
@@ -38,51 +39,48 @@ constexpr LossCauseText kLossCauses[] = {
 };
 static_assert(std::size(kLossCauses) == static_cast<size_t>(LossCause::kNotListed) + 1);
 
-// Percent-encodes at most the last `max_bytes` of `text`. The end of a path is the part that identifies it.
-std::string EscapeLossWord(std::string_view text, size_t max_bytes) {
-  std::string escaped;
-  for (const char c : text.substr(text.size() - std::min(text.size(), max_bytes))) {
-    const auto byte = static_cast<uint8_t>(c);
-    escaped += byte > ' ' && byte <= '~' && c != '%' ? std::string(1, c) : fmt::format("%{:02x}", byte);
-  }
-  return escaped;
+// Returns at most the last `max_bytes` of `text`. The end of a path is the part that identifies it.
+std::string_view LastBytes(std::string_view text, size_t max_bytes) {
+  return text.substr(text.size() - std::min(text.size(), max_bytes));
 }
 
-std::string UnescapeLossWord(std::string_view text) {
-  std::string plain;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const bool escape = text[i] == '%' && i + 2 < text.size();
-    const auto byte = escape ? ParseNumber<uint8_t>(text.substr(i + 1, 2), 16) : std::nullopt;
-    plain += byte ? static_cast<char>(*byte) : text[i];
-    if (byte) i += 2;
-  }
-  return plain;
+// The result points into `loss`.
+DohleLosses::Entry ToLossEntry(const Loss& loss) {
+  std::optional<DohleLosses::RestorePoint> point;
+  if (const auto& from = loss.restore_point) point = {from->sequence, from->time_ms, from->end_offset};
+  return {.topic = LastBytes(loss.topic, kMaxLossTopicBytes),
+          .topic_id = loss.topic_id,
+          .partition = loss.partition,
+          .cause = LossCauseName(loss.cause),
+          .first_offset = loss.first_offset,
+          .end_offset = loss.end_offset,
+          .leader_epoch = loss.leader_epoch,
+          .broker = loss.broker,
+          .set_aside = LastBytes(loss.set_aside, kMaxLossPathBytes),
+          .time_ms = loss.time_ms,
+          .restore_point = point,
+          .count = loss.count,
+          .acknowledged_ms = loss.acknowledged_ms};
 }
 
-void ReadLossWord(std::string_view name, std::string_view value, Loss& loss) {
-  const auto read = [&]<typename Number>(std::string_view wanted, Number& field) {
-    if (name == wanted) field = ParseNumber<Number>(value).value_or(field);
-  };
-  if (name == "topic") loss.topic = UnescapeLossWord(value);
-  if (name == "topic-id") loss.topic_id = Uuid::Parse(value).value_or(Uuid());
-  if (name == "set-aside") loss.set_aside = UnescapeLossWord(value);
-  if (name == "cause") {
-    const auto found = std::ranges::find(kLossCauses, value, &LossCauseText::name);
-    if (found != std::end(kLossCauses)) loss.cause = static_cast<LossCause>(found - std::begin(kLossCauses));
-  }
-  read("partition", loss.partition);
-  read("first", loss.first_offset);
-  read("end", loss.end_offset);
-  read("epoch", loss.leader_epoch);
-  read("broker", loss.broker);
-  read("time-ms", loss.time_ms);
-  read("count", loss.count);
-  read("acknowledged-ms", loss.acknowledged_ms);
-  if (name == "point") loss.restore_point.emplace(Loss::RestorePoint{});
-  if (!loss.restore_point) return;
-  read("point", loss.restore_point->sequence);
-  read("point-ms", loss.restore_point->time_ms);
-  read("point-end", loss.restore_point->end_offset);
+Loss FromLossEntry(const DohleLosses::Entry& entry) {
+  const auto cause = std::ranges::find(kLossCauses, entry.cause.view(), &LossCauseText::name);
+  std::optional<Loss::RestorePoint> point;
+  if (const auto& from = entry.restore_point) point = {from->sequence, from->time_ms, from->end_offset};
+  return {.topic = std::string(LastBytes(entry.topic, kMaxLossTopicBytes)),
+          .topic_id = entry.topic_id,
+          .partition = entry.partition,
+          .cause = cause == std::end(kLossCauses) ? LossCause::kUnknown
+                                                  : static_cast<LossCause>(cause - kLossCauses),
+          .first_offset = entry.first_offset,
+          .end_offset = entry.end_offset,
+          .leader_epoch = entry.leader_epoch,
+          .broker = entry.broker,
+          .set_aside = std::string(LastBytes(entry.set_aside, kMaxLossPathBytes)),
+          .time_ms = entry.time_ms,
+          .restore_point = point,
+          .count = std::clamp<int64_t>(entry.count, 1, INT32_MAX),
+          .acknowledged_ms = entry.acknowledged_ms};
 }
 
 std::string LossTimeText(int64_t unix_ms) {
@@ -99,42 +97,37 @@ std::string LossIdOf(const Loss& loss) {
       fmt::format("{} {} {} {} {} {} {} {} {} {}", loss.topic, ToString(loss.topic_id), loss.partition,
                   LossCauseName(loss.cause), loss.end_offset, loss.leader_epoch, loss.count,
                   in_directory ? loss.broker : -1, has_time ? loss.time_ms : 0,
-                  EscapeLossWord(loss.set_aside, kMaxLossPathBytes));
+                  LastBytes(loss.set_aside, kMaxLossPathBytes));
   uint64_t hash = 0xcbf29ce484222325;  // This is FNV-1a, because all nodes and versions must agree.
   for (const char c : identity) hash = (hash ^ static_cast<uint8_t>(c)) * 0x100000001b3;
   return fmt::format("{:012x}", (hash ^ (hash >> 48)) & 0xffffffffffff);
 }
 
+std::string EncodeLosses(std::span<const Loss> losses) {
+  DohleLosses message;
+  for (const Loss& loss : losses) message.losses.push_back(ToLossEntry(loss));
+  return EncodeVersionPrefixed(message, 0);
+}
+
+std::vector<Loss> DecodeLosses(std::string_view bytes, size_t max_losses) {
+  DohleLosses message;
+  std::vector<Loss> losses;
+  if (!DecodeVersionPrefixed(bytes, &message).ok()) return losses;
+  for (const DohleLosses::Entry& entry : message.losses) {
+    if (losses.size() < max_losses) losses.push_back(FromLossEntry(entry));
+  }
+  return losses;
+}
+
 std::string FormatLoss(const Loss& loss) {
-  std::string text =
-      fmt::format("topic={} topic-id={} partition={} cause={} first={} end={} epoch={} broker={} time-ms={}",
-                  EscapeLossWord(loss.topic, kMaxLossTopicBytes), ToString(loss.topic_id), loss.partition,
-                  LossCauseName(loss.cause), loss.first_offset, loss.end_offset, loss.leader_epoch,
-                  loss.broker, loss.time_ms);
-  if (!loss.set_aside.empty()) text += " set-aside=" + EscapeLossWord(loss.set_aside, kMaxLossPathBytes);
-  if (loss.count != 1) text += fmt::format(" count={}", loss.count);
-  if (loss.restore_point) text = WithRestorePoint(text, *loss.restore_point);
-  return loss.acknowledged() ? WithAcknowledgement(text, loss.acknowledged_ms) : text;
+  return ToString(loss.topic_id) + " " + ToSettingText(EncodeLosses({&loss, 1}));
 }
 
 Loss ParseLoss(std::string_view text, std::string_view id) {
-  Loss loss;
+  std::vector<Loss> losses = DecodeLosses(FromSettingText(text.substr(text.find(' ') + 1)), 1);
+  Loss loss = losses.empty() ? Loss() : std::move(losses.front());
   loss.id = id;
-  for (const std::string_view word : NonEmptyParts(text, ' ')) {
-    const size_t equals = word.find('=');
-    if (equals != std::string_view::npos) ReadLossWord(word.substr(0, equals), word.substr(equals + 1), loss);
-  }
-  loss.count = std::clamp<int64_t>(loss.count, 1, INT32_MAX);
   return loss;
-}
-
-std::string WithAcknowledgement(std::string_view text, int64_t now_ms) {
-  return fmt::format("{} acknowledged-ms={}", text, std::max<int64_t>(now_ms, 1));
-}
-
-std::string WithRestorePoint(std::string_view text, const Loss::RestorePoint& point) {
-  return fmt::format("{} point={} point-ms={} point-end={}", text, point.sequence, point.time_ms,
-                     point.end_offset);
 }
 
 std::string_view LossCauseName(LossCause cause) { return kLossCauses[static_cast<size_t>(cause)].name; }

@@ -12,8 +12,10 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/base/uuid.h"
 
@@ -94,14 +96,16 @@ constexpr bool HasDisposableRecords(std::string_view topic) { return topic == "_
 // depend on the first offset, which retention can raise.
 std::string LossIdOf(const Loss& loss);
 
-// Returns one line of ASCII words, such as "topic=orders partition=0 cause=diverged ...". It has less than 5 KiB.
+// Returns the body of the private request kLosses (see schema/dohle_losses.schema).
+std::string EncodeLosses(std::span<const Loss> losses);
+// Returns at most the first `max_losses` losses, or none if `bytes` is malformed. It is safe for untrusted input.
+std::vector<Loss> DecodeLosses(std::string_view bytes, size_t max_losses);
+
+// Returns the value for the metadata, which has less than 2 KiB. It consists of the topic's id, a space and the encoded
+// loss (see setting_text.h). The id lets a reader find the losses of one topic without decoding all others.
 std::string FormatLoss(const Loss& loss);
-// Accepts any text, so that an entry of a newer version still counts as a loss. Unknown and malformed words are
-// ignored, and the last word with a name applies.
+// Accepts any text, so that an unreadable entry still counts as a loss. Such a loss has only its id.
 Loss ParseLoss(std::string_view text, std::string_view id = {});
-// These return `text`, which is a formatted loss, with more words. They keep the words of newer versions.
-std::string WithAcknowledgement(std::string_view text, int64_t now_ms);
-std::string WithRestorePoint(std::string_view text, const Loss::RestorePoint& point);
 
 // Returns a stable name, such as "unclean-election".
 std::string_view LossCauseName(LossCause cause);

@@ -2,6 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
+#include "lib/kafka/codec.h"
+#include "lib/kafka/messages/dohle_losses.h"
+
 namespace dohle::kafka {
 namespace {
 
@@ -13,15 +18,38 @@ Loss SetAsideOrders() {
 TEST(LossTest, TheTextKeepsAllFields) {
   Loss loss = SetAsideOrders();
   EXPECT_EQ(ParseLoss(FormatLoss(loss)), loss);
-  const std::string text = WithAcknowledgement(WithRestorePoint(FormatLoss(loss), {7, 900, 30}), 2000);
   loss.restore_point = Loss::RestorePoint{7, 900, 30};
+  loss.count = 4;
   loss.acknowledged_ms = 2000;
-  EXPECT_EQ(ParseLoss(text), loss);
-  EXPECT_EQ(FormatLoss(loss), text);
+  EXPECT_EQ(ParseLoss(FormatLoss(loss)), loss);
+  EXPECT_TRUE(std::ranges::all_of(FormatLoss(loss), [](char c) { return c >= ' ' && c <= '~'; }));
+  EXPECT_TRUE(FormatLoss(loss).starts_with(ToString(loss.topic_id)));
+}
+
+TEST(LossTest, AReportIsLimitedAndMustBeComplete) {
+  const std::vector<Loss> losses(200, SetAsideOrders());
+  const std::string bytes = EncodeLosses(losses);
+  EXPECT_EQ(DecodeLosses(bytes, 200), losses);
+  EXPECT_EQ(DecodeLosses(bytes, 3).size(), 3u);
+  EXPECT_TRUE(DecodeLosses(bytes.substr(0, bytes.size() - 1), 200).empty());
+  EXPECT_EQ(DecodeLosses(EncodeLosses(std::vector<Loss>(200)), 200).size(), 200u);
+}
+
+TEST(LossTest, TheValuesOfAReportAreChecked) {
+  DohleLosses message;
+  DohleLosses::Entry& entry = message.losses.emplace_back();
+  entry.topic = entry.set_aside = std::string(100'000, 'a');
+  entry.cause = "new";
+  entry.count = -4;
+  const Loss loss = DecodeLosses(EncodeVersionPrefixed(message, 0), 1).at(0);
+  EXPECT_EQ(loss.topic.size(), 255u);
+  EXPECT_EQ(loss.set_aside.size(), 1024u);
+  EXPECT_EQ(loss.cause, LossCause::kUnknown);
+  EXPECT_EQ(loss.count, 1);
 }
 
 TEST(LossTest, AnEntryThatIsNotUnderstoodStillCountsAsALoss) {
-  for (const char* text : {"", "%", "topic=%2 cause=new count=-4 acknowledged-ms=x later=1"}) {
+  for (const char* text : {"", "%", "id AAAC", "id AAEBAA"}) {
     const Loss loss = ParseLoss(text, "id");
     EXPECT_FALSE(loss.acknowledged());
     EXPECT_EQ(loss.count, 1);
@@ -32,7 +60,8 @@ TEST(LossTest, AnEntryThatIsNotUnderstoodStillCountsAsALoss) {
 TEST(LossTest, TheSizeIsBoundedAndTheIdSurvivesTheLimit) {
   Loss loss = SetAsideOrders();
   loss.set_aside = std::string(100'000, '\n');
-  EXPECT_LT(FormatLoss(loss).size(), 5u << 10);
+  loss.topic = std::string(255, 't');
+  EXPECT_LT(FormatLoss(loss).size(), 2u << 10);
   EXPECT_EQ(LossIdOf(ParseLoss(FormatLoss(loss))), LossIdOf(loss));
 }
 

@@ -3,70 +3,54 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
-#include "lib/base/parse_number.h"
+#include "lib/kafka/codec.h"
+#include "lib/kafka/messages/dohle_archive_anchor.h"
+#include "lib/kafka/setting_text.h"
 
 namespace dohle::archive {
 namespace {
 
-// The value has the form "ID tentative epoch=5 end=120 url=URL", in which only the id is required.
-// The URL can contain spaces, so it extends to the end of the value.
-constexpr std::string_view kTentativeWord = "tentative";
-constexpr std::string_view kEpochWord = "epoch=";
-constexpr std::string_view kEndWord = "end=";
-constexpr std::string_view kAnchorUrlWord = "url=";
-
-std::string_view TakeWord(std::string_view& text) {
-  const std::string_view word = text.substr(0, text.find(' '));
-  text.remove_prefix(std::min(word.size() + 1, text.size()));
-  return word;
+std::string_view ClusterSetting(const metadata::MetadataImage& image, std::string_view name) {
+  const metadata::ConfigMap& defaults = image.configs.Find(metadata::ConfigResourceType::kBroker, "");
+  const auto found = defaults.find(name);
+  return found == defaults.end() ? std::string_view() : std::string_view(found->second);
 }
 
-ArchiveAnchor ParseAnchor(const metadata::MetadataImage& image, std::string_view property) {
-  const metadata::ConfigMap& defaults = image.configs.Find(metadata::ConfigResourceType::kBroker, "");
-  const auto found = defaults.find(property);
-  if (found == defaults.end()) return {};
-  std::string_view rest = found->second;
-  ArchiveAnchor anchor{.id = std::string(TakeWord(rest)), .confirmed = true};
-  if (anchor.id.empty()) return {};
-  while (!rest.empty()) {
-    if (rest.starts_with(kAnchorUrlWord)) {
-      anchor.url = std::string(rest.substr(kAnchorUrlWord.size()));
-      break;
-    }
-    const std::string_view word = TakeWord(rest);
-    if (word == kTentativeWord) {
-      anchor.confirmed = false;
-    } else if (word.starts_with(kEpochWord)) {
-      if (const auto epoch = ParseNumber<int32_t>(word.substr(kEpochWord.size())))
-        anchor.writer_epoch = LeaderEpoch(*epoch);
-    } else if (word.starts_with(kEndWord)) {
-      if (const auto end = ParseNumber<int64_t>(word.substr(kEndWord.size())))
-        anchor.writer_end = Offset(*end);
-    }
-  }
+// Returns an anchor without an id if `text` is malformed.
+ArchiveAnchor DecodeAnchor(std::string_view text) {
+  const std::string bytes = kafka::FromSettingText(text);
+  kafka::DohleArchiveAnchor stored;
+  if (!kafka::DecodeVersionPrefixed(bytes, &stored).ok() || stored.id.empty()) return {};
+  ArchiveAnchor anchor{.id = std::string(stored.id.view()),
+                       .confirmed = stored.confirmed,
+                       .url = std::string(stored.url.view())};
+  if (stored.writer_epoch >= 0) anchor.writer_epoch = LeaderEpoch(stored.writer_epoch);
+  if (stored.writer_end >= 0) anchor.writer_end = Offset(stored.writer_end);
   return anchor;
 }
 
 }  // namespace
 
 ArchiveAnchor AnchorOf(const metadata::MetadataImage& image) {
-  const ArchiveAnchor named = ParseAnchor(image, kArchiveIdProperty);
-  ArchiveAnchor recorded = ParseAnchor(image, kArchiveWriterProperty);
+  std::string_view id = ClusterSetting(image, kArchiveIdProperty);
+  id = id.substr(0, id.find(' '));
+  ArchiveAnchor recorded = DecodeAnchor(ClusterSetting(image, kArchiveWriterProperty));
   // A confirmed anchor ends when an administrator removes the id.
-  if (named.id.empty()) return recorded.confirmed ? ArchiveAnchor() : recorded;
-  if (recorded.id != named.id) return named;
-  recorded.confirmed = named.confirmed;
+  if (id.empty()) return recorded.confirmed ? ArchiveAnchor() : recorded;
+  if (recorded.id != id) return {.id = std::string(id), .confirmed = true};
+  recorded.confirmed = true;
   return recorded;
 }
 
 std::string EncodeAnchor(const ArchiveAnchor& anchor) {
   DOHLE_CHECK(!anchor.id.empty());
-  std::string text = anchor.id;
-  if (!anchor.confirmed) text += fmt::format(" {}", kTentativeWord);
-  if (anchor.writer_epoch) text += fmt::format(" {}{}", kEpochWord, anchor.writer_epoch->value());
-  if (anchor.writer_end) text += fmt::format(" {}{}", kEndWord, anchor.writer_end->value());
-  if (!anchor.url.empty()) text += fmt::format(" {}{}", kAnchorUrlWord, anchor.url);
-  return text;
+  kafka::DohleArchiveAnchor stored;
+  stored.id = anchor.id;
+  stored.confirmed = anchor.confirmed;
+  stored.writer_epoch = anchor.writer_epoch.value_or(kNoLeaderEpoch).value();
+  stored.writer_end = anchor.writer_end.value_or(kNoOffset).value();
+  stored.url = anchor.url;
+  return kafka::ToSettingText(kafka::EncodeVersionPrefixed(stored, 0));
 }
 
 std::string AnchoredArchiveId(const metadata::MetadataImage& image) {

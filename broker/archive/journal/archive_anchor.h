@@ -20,7 +20,7 @@ namespace dohle::archive {
 
 // This setting holds the id of a confirmed anchor and nothing else, so that an administrator can set or remove it.
 inline constexpr std::string_view kArchiveIdProperty = "dohle.object.storage.archive.id";
-// This setting holds the whole anchor. It counts only while it agrees with kArchiveIdProperty.
+// This setting holds the whole anchor as a DohleArchiveAnchor. It counts only while it agrees with kArchiveIdProperty.
 inline constexpr std::string_view kArchiveWriterProperty = "dohle.object.storage.archive.writer";
 
 // The period in which one node is the active controller.

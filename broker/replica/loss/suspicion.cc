@@ -110,7 +110,8 @@ std::vector<Suspicion> ParseSuspicions(std::string_view text) {
     if (ParseNumber<uint32_t>(line.substr(0, kChecksumBytes), 16) != Crc32c(rest)) continue;
     // A kind of a newer version counts as a loss.
     const auto kind = static_cast<Suspicion::Kind>(rest[0] >= '0' && rest[0] <= '3' ? rest[0] - '0' : 3);
-    suspicions.push_back({kind, kafka::ParseLoss(rest.substr(kFlagBytes)), rest[1] != '0', rest[2] != '0'});
+    suspicions.push_back(
+        {kind, kafka::ParseLoss(rest.substr(kFlagBytes + 1)), rest[1] != '0', rest[2] != '0'});
   }
   return suspicions;
 }

@@ -24,7 +24,7 @@ DOHLE_PRIVATE_REQUEST(kRounds, 1, kFromNode, kClusterAction,
 DOHLE_PRIVATE_REQUEST(kRestoreReport, 2, kFromNode, kClusterAction,
                       "It cannot restore topics. Run a current version of Dohle on all controllers.")
 
-// Sends one line for each kafka::Loss (lib/kafka/loss.h), and returns an arbitrary text once they are stored.
+// Sends DohleLosses, and returns an arbitrary text once they are stored.
 DOHLE_PRIVATE_REQUEST(kLosses, 3, kFromNode, kClusterAction,
                       "It does not record losses. Run a current version of Dohle on all controllers.")
 

@@ -444,7 +444,7 @@ def test_private_requests_need_their_permissions(session, broker_kind):
     """Sends each request of lib/kafka/schema/private_requests.inc through both carriers, as each client."""
     if broker_kind != "dohle":
         pytest.skip("Apache Kafka has no private requests.")
-    permission_denied, unimplemented = 7, 12  # These are values of absl::StatusCode.
+    invalid_argument, permission_denied, unimplemented = 3, 7, 12  # These are values of absl::StatusCode.
 
     def outcomes(api, version, port, frame):
         found = collections.defaultdict(set)
@@ -475,7 +475,8 @@ def test_private_requests_need_their_permissions(session, broker_kind):
         (b"\0", unimplemented),
         (b"\1", unimplemented),
         (b"\2{}", "served"),
-        (b"\3", "served"),
+        (b"\3", invalid_argument),
+        (b"\4", invalid_argument),
         (b"\x63", unimplemented),
         (b"", unimplemented),
     ):
