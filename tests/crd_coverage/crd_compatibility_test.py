@@ -2,53 +2,17 @@
 """Checks that the CRDs accept, with the same defaults, every resource that the CRDs in released/ accepted."""
 
 import copy
-import json
-import re
 import unittest
 
 from crd_schemas import CURRENT, HERE, nodes, read_schemas
 
 # The test cannot judge a new CEL rule or pattern. List it here once you have made sure that it refuses
 # nothing that was valid, for example because it only concerns a new field.
-REVIEWED = {
-    "has(self.cluster) || !has(self.preserveKeyOrder)",
-    # These are weaker forms of earlier rules, for an authentication that is disabled and has no type.
-    "has(self.tls) || !has(self.authentication) || !has(self.authentication.type) || "
-    "self.authentication.type != 'TLS'",
-    "has(self.tls) || !has(self.authentication) || !has(self.authentication.type) || "
-    "!(self.authentication.type in ['TLS', 'Plain'])",
-    "!has(self.zones) || has(self.topologyKey)",
-    "has(self.tcpRoutes) != has(self.tlsRoutes)",  # tcpRoutes was required.
-    # These are earlier rules that now spell out the defaults of a listener.
-    "self.all(l, self.exists_one(m, (has(m.port) ? m.port : 9092) == (has(l.port) ? l.port : 9092)))",
-    "self.exists(l, !has(l.type) || l.type in ['Internal', 'internal'])",
-    "!has(self.nodePort) || (has(self.type) && self.type == 'NodePort')",
-}
-# The operator now chooses these values. A stored resource keeps the earlier default.
-REMOVED_DEFAULTS = {"spec.balance.maxMovesInFlight"}
-
-
-def _add_defaults_in_lists(schema):
-    """Adds the defaults that only the decoder supplies, as the generated reference states them."""
-    reference = (HERE.parents[1] / "docs/crd-reference.md").read_text()
-    stated = dict(re.findall(r"(?m)^\| `(\S+)` \|[^|]*\| `(.*?)` \|", reference))
-    for path, field in nodes(schema):
-        # The reference lists the fields of this shape only once.
-        text = stated.get(path.replace("volumes[].autoGrow", "autoGrow"))
-        if "[]" in path and text is not None:
-            field["default"] = text if field.get("type") == "string" else json.loads(text)
-    return schema
+REVIEWED = set()
 
 
 def _rules(validations):
-    """Returns the rules without the exemption of a disabled protection, which only weakens a rule."""
-    exempted = re.compile(r"^\(has\(self\.enabled\) && !self\.enabled\) \|\| \((.*)\)$")
-    return {exempted.sub(r"\1", validation["rule"]) for validation in validations or []}
-
-
-def _required_as_rules(schema):
-    """Returns the rules that are equivalent to the keyword `required`, as a protection states it."""
-    return [{"rule": f"has(self.{name})"} for name in schema.get("required", [])]
+    return {validation["rule"] for validation in validations or []}
 
 
 def _is_compatible(keyword, old, new):
@@ -79,12 +43,7 @@ def incompatibilities(released, current):
             yield f"{path} was removed"
             continue
         for keyword in sorted(old.keys() | new.keys()):
-            if keyword == "default" and path in REMOVED_DEFAULTS and keyword not in new:
-                continue
-            before = old.get(keyword)
-            if keyword == "x-kubernetes-validations":
-                before = (before or []) + _required_as_rules(old)
-            if not _is_compatible(keyword, before, new.get(keyword)):
+            if not _is_compatible(keyword, old.get(keyword), new.get(keyword)):
                 yield f"{keyword} of {path} changed from {old.get(keyword)} to {new.get(keyword)}"
         if old.get("x-kubernetes-preserve-unknown-fields"):
             for name in sorted(new.get("properties", {}).keys() - old.get("properties", {}).keys()):
@@ -95,7 +54,7 @@ class CrdCompatibilityTest(unittest.TestCase):
     maxDiff = None
 
     def test_released_resources_stay_valid(self):
-        current = {kind: _add_defaults_in_lists(schema) for kind, schema in read_schemas(CURRENT).items()}
+        current = read_schemas(CURRENT)
         released = [
             (version.name, *entry)
             for version in (HERE / "released").iterdir()
