@@ -31,7 +31,11 @@ void GrownTopicReaders::Report(Connection& connection, std::string client,
     const auto topic = topics_.find(name == names_.end() ? key.topic : name->second);
     if (topic == topics_.end() || !may_read(topic->first)) continue;
     const std::pair partition(topic->second.id, key.partition.value());
-    entries_ += reader.until.insert_or_assign(partition, now + kReaderLifetime).second;
+    const auto [entry, is_new] = reader.until.try_emplace(partition, now);
+    // A consumer may fetch its partitions in turn, so it reports again until it repeats one.
+    if (entry->second + kReportInterval <= now + kReaderLifetime) *connection = now;
+    entry->second = now + kReaderLifetime;
+    entries_ += is_new ? 1 : 0;
     if (entries_ <= kMaxEntries) continue;
     topics_.clear();
     names_.clear();

@@ -54,6 +54,13 @@ TEST_F(GrownTopicReadersTest, RemembersTheFirstOfSeveralGrowthsForADay) {
   EXPECT_FALSE(readers_.WantsReport(first_, now_));
 }
 
+TEST_F(GrownTopicReadersTest, CountsAConsumerThatFetchesItsPartitionsInTurn) {
+  readers_.OnGrowth(kOrders, "orders", 1, now_);
+  for (const int32_t partition : {0, 1, 2, 0}) Fetch(first_, {{"orders", {}, PartitionIndex(partition)}});
+  EXPECT_EQ(Count(), (Readers{{{0, "app"}, 1}, {{1, "app"}, 1}, {{2, "app"}, 1}}));
+  EXPECT_FALSE(readers_.WantsReport(first_, now_));
+}
+
 TEST_F(GrownTopicReadersTest, ReportsNothingInsteadOfIncompleteCounts) {
   readers_.OnGrowth(kOrders, "orders", 1, now_);
   std::vector<FetchPartitionKey> flood;
