@@ -93,7 +93,7 @@ void Log::RestoreKeysAndHistory(const LogOpenOptions& options) {
 std::unique_ptr<Log> Log::Begin(const LogOpenOptions& options, const TopicId& topic_id) {
   LogState state{std::make_unique<PartitionDirectory>(*options.file_system, options.partition,
                                                       options.directory, topic_id)};
-  state.directory->EnableFirstSegmentMarker(Offset(0));
+  state.directory->EnableFirstSegmentMarker({});
   state.segments.Begin(Offset(0), options.now_ms);
   return std::unique_ptr<Log>(new Log(std::move(state), options));
 }

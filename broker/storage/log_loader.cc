@@ -215,12 +215,13 @@ StatusOr<Offset> LogLoader::FindDroppedEnd(const PartitionListing& listing) {
     end = std::min(end, first);
   }
   // The marker shows whether the remote records have been deleted since.
-  return end > listing.first_segment_marker ? end : Offset(0);
+  return end > listing.first_segment_marker.base_offset ? end : Offset(0);
 }
 
 // Replaces the checkpointed log start offset with one that a second file confirms.
 Status LogLoader::ConfirmLogStart(const PartitionListing& listing, bool has_dropped) {
-  LogStartEvidence evidence{.checkpoint = options_.log_start_offset, .marker = listing.first_segment_marker};
+  LogStartEvidence evidence{.checkpoint = options_.log_start_offset,
+                            .marker = listing.first_segment_marker.base_offset};
   evidence.first_segment = segments_.empty() ? evidence.marker : segments_.at(0).base_offset();
   if (has_dropped) evidence.remote_prefix = stored_prefix_.start_offset;
   const bool may_be_tiered =
@@ -268,7 +269,7 @@ Status LogLoader::RestoreMissingSegments(const PartitionListing& listing) {
   if (remote_start_) bases.insert(options_.log_start_offset);
   // The log start offset may be in the middle of a batch, whereas the marker is the base offset of a segment.
   if (options_.log_start_offset < *bases.begin()) {
-    const Offset marked = std::min(options_.log_start_offset, listing.first_segment_marker);
+    const Offset marked = std::min(options_.log_start_offset, listing.first_segment_marker.base_offset);
     bases.insert(directory_->PlaceOf(marked).CanHold(*bases.begin()) ? marked : options_.log_start_offset);
   }
   for (auto base = std::prev(bases.upper_bound(options_.log_start_offset));

@@ -19,11 +19,14 @@ StatusOr<PartitionListing> ListFiles(const PartitionDirectory& directory) {
     if (!IsOwnFileName(entry.name)) continue;
     listing.has_damage_checkpoint |= entry.name == kDamageCheckpointFile;
     listing.has_compaction_state |= entry.name == kCompactionStateFile;
-    listing.has_remote_prefix_file |= entry.name == kRemotePrefixFile || entry.name == kTieredMarkerFile;
+    listing.has_remote_prefix_file |= entry.name == kRemotePrefixFile;
     if (entry.name.starts_with(kFirstSegmentMarkerPrefix)) {
-      const Offset marked(
-          ParseNumber<int64_t>(entry.name.substr(kFirstSegmentMarkerPrefix.size())).value_or(0));
-      listing.first_segment_marker = std::max(listing.first_segment_marker, marked);
+      std::string_view number = std::string_view(entry.name).substr(kFirstSegmentMarkerPrefix.size());
+      const bool tiered = number.ends_with(kTieredMarkerSuffix);
+      if (tiered) number.remove_suffix(kTieredMarkerSuffix.size());
+      const Offset marked(ParseNumber<int64_t>(number).value_or(0));
+      if (marked >= listing.first_segment_marker.base_offset) listing.first_segment_marker = {marked, tiered};
+      listing.has_remote_prefix_file |= tiered;
     }
     if (const auto parts = ParseSegmentFileName(entry.name))
       listing.files.push_back(

@@ -25,12 +25,13 @@ struct PartitionListing {
   std::vector<ListedFile> files;
   // True if an interrupted compaction was completed. It may have left indexes that have no segment.
   bool compaction_completed = false;
-  Offset first_segment_marker{0};  // See PartitionDirectory::MarkFirstSegment().
+  FirstSegmentMarker first_segment_marker;
   // True if the directory contains the file `dohle-damage-checkpoint`. That file lists the ranges of the log
   // that are known to be damaged, so that a restarted broker checks them again (see damage.h).
   bool has_damage_checkpoint = false;
-  bool has_remote_prefix_file = false;  // True if one of the files in tiered/remote_prefix.h exists.
-  bool has_compaction_state = false;    // True if the file in files/compaction_state.h exists.
+  bool has_remote_prefix_file =
+      false;                          // True if kRemotePrefixFile exists, or the marker says that it should.
+  bool has_compaction_state = false;  // True if the file in files/compaction_state.h exists.
 };
 
 // Removes the *.deleted and *.cleaned files of `directory`, installs its *.swap files, and lists the result.

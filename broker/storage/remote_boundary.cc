@@ -35,9 +35,7 @@ StatusOr<RemotePrefix> RemoteBoundary::PrefixBelow(Offset offset) {
 }
 
 Status RemoteBoundary::StorePrefix(const RemotePrefix& prefix) {
-  directory_.MarkFirstSegment(prefix.start_offset);
-  DOHLE_RETURN_IF_ERROR(
-      directory_.file_system().Open(directory_.PathOf(kTieredMarkerFile), env::OpenMode::kCreate).status());
+  DOHLE_RETURN_IF_ERROR(directory_.MarkFirstSegment({prefix.start_offset, /*tiered=*/true}));
   DOHLE_RETURN_IF_ERROR(directory_.file_system().WriteFileAtomically(directory_.PathOf(kRemotePrefixFile),
                                                                      EncodeRemotePrefix(prefix)));
   tier_.remote_timestamp_ms = prefix.max_timestamp_ms;
@@ -49,7 +47,7 @@ Status RemoteBoundary::UpdateStoredPrefix() {
   if (!prefix.empty()) return StorePrefix(prefix);
   directory_.MarkFirstSegment(segments_.at(0).base_offset());
   DOHLE_RETURN_IF_ERROR(directory_.file_system().Remove(directory_.PathOf(kRemotePrefixFile)));
-  return directory_.file_system().Remove(directory_.PathOf(kTieredMarkerFile));
+  return directory_.MarkFirstSegment({segments_.at(0).base_offset(), /*tiered=*/false});
 }
 
 Status RemoteBoundary::DropSegmentsBelow(Offset offset) {

@@ -119,20 +119,24 @@ Status PartitionDirectory::Rename(const std::string& path) {
 }
 
 void PartitionDirectory::MarkFirstSegment(Offset base_offset) {
-  if (marked_first_segment_.value_or(base_offset) == base_offset) return;
-  const auto path_of = [this](Offset offset) {
-    return PathOf(fmt::format("{}{}", kFirstSegmentMarkerPrefix, offset.value()));
-  };
-  Status marked = file_system_.Rename(path_of(*marked_first_segment_), path_of(base_offset));
-  if (absl::IsNotFound(marked))
-    marked = file_system_.Open(path_of(base_offset), env::OpenMode::kCreate).status();
-  if (marked.ok()) {
-    marked_first_segment_ = base_offset;
-    MarkChanged();
-  } else {
+  const Status marked = MarkFirstSegment({base_offset, marker_ && marker_->tiered});
+  if (!marked.ok())
     log::Warning("storage", "Cannot record the first segment of {}: {}", ToString(partition_),
                  Message(marked));
-  }
+}
+
+Status PartitionDirectory::MarkFirstSegment(FirstSegmentMarker marker) {
+  if (marker_.value_or(marker) == marker) return OkStatus();
+  const auto path_of = [this](const FirstSegmentMarker& named) {
+    return PathOf(fmt::format("{}{}{}", kFirstSegmentMarkerPrefix, named.base_offset.value(),
+                              named.tiered ? kTieredMarkerSuffix : ""));
+  };
+  Status marked = file_system_.Rename(path_of(*marker_), path_of(marker));
+  if (absl::IsNotFound(marked)) marked = file_system_.Open(path_of(marker), env::OpenMode::kCreate).status();
+  DOHLE_RETURN_IF_ERROR(marked);
+  marker_ = marker;
+  MarkChanged();
+  return OkStatus();
 }
 
 void PartitionDirectory::AddTo(FlushPlan& plan) const {

@@ -46,6 +46,14 @@ StatusOr<TopicId> ParsePartitionMetadata(std::string_view text);
 // kDataLoss if it is malformed.
 StatusOr<TopicId> ReadPartitionMetadata(env::FileSystem& file_system, const std::string& directory);
 
+// The content of the name of an empty file. See PartitionDirectory::MarkFirstSegment().
+struct FirstSegmentMarker {
+  Offset base_offset{0};
+  bool tiered = false;
+
+  friend bool operator==(const FirstSegmentMarker&, const FirstSegmentMarker&) = default;
+};
+
 // Creates and renames the directory of a log, and tracks whether its entries are durable. The other parts of
 // the log refer to this object, so it cannot be moved. This class is not thread-safe.
 class PartitionDirectory {
@@ -88,8 +96,11 @@ class PartitionDirectory {
   // Dropping an uploaded segment is no deletion, so the marker of a tiered log never passes its log start
   // offset.
   void MarkFirstSegment(Offset base_offset);
-  // `stored` is the offset of the existing marker, or 0 if there is none.
-  void EnableFirstSegmentMarker(Offset stored) { marked_first_segment_ = stored; }
+  // Does the same, and also records in that name whether the log has remote records. Otherwise, a tiered log that has lost
+  // its description of them and has no local records could look like one that retention has emptied. Blocks.
+  Status MarkFirstSegment(FirstSegmentMarker marker);
+  // `stored` is the existing marker, or has the default values if there is none.
+  void EnableFirstSegmentMarker(FirstSegmentMarker stored) { marker_ = stored; }
 
   // Makes the next flush sync the directory, because a file in it was created or renamed.
   void MarkChanged() { entries_.Add(); }
@@ -114,7 +125,7 @@ class PartitionDirectory {
   const TopicPartition partition_;
   std::string path_;
   std::optional<TopicId> topic_id_to_write_;
-  std::optional<Offset> marked_first_segment_;
+  std::optional<FirstSegmentMarker> marker_;
   ChangeCount entries_;
   ChangeCount parent_entries_;  // The changes of this directory's entry in its parent.
 };

@@ -30,8 +30,9 @@ inline constexpr std::string_view kSwapSuffix = ".swap";
 inline constexpr std::string_view kRepairSuffix = ".repair.cleaned";
 inline constexpr std::string_view kLeaderEpochFile = "leader-epoch-checkpoint";
 inline constexpr std::string_view kPartitionMetadataFile = "partition.metadata";
-// An offset completes the name of this file. See PartitionDirectory::MarkFirstSegment().
+// An offset and possibly the suffix complete the name of this file. See PartitionDirectory::MarkFirstSegment().
 inline constexpr std::string_view kFirstSegmentMarkerPrefix = "dohle-first-segment-";
+inline constexpr std::string_view kTieredMarkerSuffix = "-tiered";
 
 // Returns a file name such as "00000000000000000042.log".
 std::string SegmentFileName(Offset base_offset, std::string_view suffix);

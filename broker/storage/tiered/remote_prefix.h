@@ -18,9 +18,6 @@
 namespace dohle::storage {
 
 inline constexpr std::string_view kRemotePrefixFile = "dohle-remote-prefix";
-// This empty file exists whenever that one does. Otherwise, a log that has lost its description and has no
-// local records could look like one that retention has emptied.
-inline constexpr std::string_view kTieredMarkerFile = "dohle-tiered";
 
 struct RemotePrefix {
   bool empty() const { return start_offset >= end_offset; }
