@@ -226,7 +226,33 @@ env::Task<void> LogMaintenance::CreateFiles() {
   }
 }
 
+void LogMaintenance::FlushForFenced(const std::vector<NodeId>& brokers,
+                                    const std::vector<NodeId>& still_fenced) {
+  auto fenced = std::make_shared<std::map<NodeId, uint64_t>>(*fenced_.load());
+  std::erase_if(*fenced,
+                [&](const auto& entry) { return std::ranges::count(still_fenced, entry.first) == 0; });
+  if (!brokers.empty()) ++requested_flush_;
+  for (const NodeId broker : brokers) (*fenced)[broker] = requested_flush_;
+  fenced_.store(std::move(fenced));
+}
+
+std::vector<NodeId> LogMaintenance::FlushedForFenced() const {
+  std::vector<NodeId> brokers;
+  const auto fenced = fenced_.load();
+  for (const auto& [broker, flush] : *fenced) {
+    if (flush <= completed_flush_) brokers.push_back(broker);
+  }
+  return brokers;
+}
+
 env::Task<void> LogMaintenance::FlushTails() {
+  if (const uint64_t requested = requested_flush_; requested > completed_flush_) {
+    const Partitions unflushed = partitions_.Filter(
+        [](const Partition& partition) { return partition.local_log().unflushed_bytes() > 0; });
+    const bool flushed = co_await FlushNow(unflushed);
+    if (flushed) completed_flush_ = requested;
+    if (!unflushed.empty()) co_await directories_.TryWriteCheckpoints();
+  }
   for (int round = 0; round < kMaxFlushChecks; ++round) {
     const bool more = co_await FlushDueLogs();
     if (!more) co_return;
@@ -241,14 +267,12 @@ env::Task<void> LogMaintenance::FlushIfMany(Partitions partitions) {
   }
 }
 
-env::Task<void> LogMaintenance::FlushNow(Partitions partitions) {
+env::Task<bool> LogMaintenance::FlushNow(Partitions partitions) {
   co_await FlushIfMany(partitions);
-  co_await FlushOneByOne(partitions);
+  co_return co_await FlushOneByOne(partitions);
 }
 
 env::Task<bool> LogMaintenance::FlushDueLogs() {
-  storage::FlushLimits limits;
-  if (flush_all_.exchange(false)) limits.total_bytes = 0;
   const Partitions all = partitions_.Filter(
       [](const Partition& partition) { return partition.local_log().unflushed_bytes() > 0; });
   std::vector<storage::UnflushedLog> unflushed;
@@ -259,7 +283,7 @@ env::Task<bool> LogMaintenance::FlushDueLogs() {
       unflushed.push_back({i, bytes, now_ms - local.unflushed_since_ms(), MaxUnflushedMs(*all[i]->config())});
   }
   std::map<DirectoryId, Partitions> due;
-  for (const size_t i : storage::PlanBackgroundFlush(unflushed, limits))
+  for (const size_t i : storage::PlanBackgroundFlush(unflushed, storage::FlushLimits()))
     due[all[i]->directory_id()].push_back(all[i]);
   bool many = false;
   for (const auto& [directory, partitions] : due) {
@@ -298,11 +322,14 @@ env::Task<bool> LogMaintenance::FlushTogether(DirectoryId id, const Partitions& 
   co_return true;
 }
 
-env::Task<void> LogMaintenance::FlushOneByOne(const Partitions& partitions) {
+env::Task<bool> LogMaintenance::FlushOneByOne(const Partitions& partitions) {
+  bool complete = true;
   int64_t written_ms = env_.clock.WallTimeMs();
   for (const auto& partition : partitions) {
     Status flushed = co_await partition->flusher().Flush(env_.clock.WallTimeMs());
+    // The replica is offline after the other errors, so the metadata will soon stop counting it as in sync.
     if (!flushed.ok() && !absl::IsFailedPrecondition(flushed) && !env::IsDeviceFailure(flushed)) {
+      complete = false;
       log::Error("replica", "Cannot flush {}: {}", ToString(partition->name()), Message(flushed));
     }
     // On a slow disk, the loop can take long, so the completed flushes are checkpointed in between.
@@ -310,6 +337,7 @@ env::Task<void> LogMaintenance::FlushOneByOne(const Partitions& partitions) {
     co_await directories_.TryWriteCheckpoints();
     written_ms = env_.clock.WallTimeMs();
   }
+  co_return complete;
 }
 
 }  // namespace dohle::replica

@@ -39,13 +39,16 @@ class LogMaintenance {
   env::Task<void> LimitProducers(size_t limit);
   // Flushes the logs whose unflushed data is large or old, so that a recovery has little to read.
   env::Task<void> FlushTails();
-  // Lets the next FlushTails() flush every log, regardless of its age. It may be called from any thread.
-  void FlushAllSoon() { flush_all_ = true; }
+  // Lets FlushTails() flush every log, because the volumes of the fenced `brokers` may be replaced next. `still_fenced`
+  // holds the other fenced brokers. Only the metadata publisher may call it.
+  void FlushForFenced(const std::vector<NodeId>& brokers, const std::vector<NodeId>& still_fenced);
+  // Returns the fenced brokers for which that flush has succeeded. It may be called from any thread.
+  std::vector<NodeId> FlushedForFenced() const;
   // Flushes those of `partitions` that are so many in one log directory that one sync of the file system is
   // faster. The caller must flush each partition afterwards, which does nothing for the flushed ones.
   env::Task<void> FlushIfMany(std::vector<std::shared_ptr<Partition>> partitions);
-  // Flushes all of `partitions`.
-  env::Task<void> FlushNow(std::vector<std::shared_ptr<Partition>> partitions);
+  // Flushes all of `partitions`. Returns false if that has failed for one that is still online.
+  env::Task<bool> FlushNow(std::vector<std::shared_ptr<Partition>> partitions);
   // Closes the files that were not used since the last call. It also syncs written files that the background
   // flush would skip, so that a later call can close them.
   env::Task<void> CloseIdleFiles();
@@ -63,13 +66,16 @@ class LogMaintenance {
   env::Task<bool> FlushDueLogs();
   // Flushes `partitions` with one sync of their file system. Returns false if that is not supported.
   env::Task<bool> FlushTogether(DirectoryId directory, const Partitions& partitions);
-  env::Task<void> FlushOneByOne(const Partitions& partitions);
+  env::Task<bool> FlushOneByOne(const Partitions& partitions);
 
   env::Env& env_;
   LogDirectories& directories_;
   const PartitionRegistry& partitions_;
   const storage::FlushTimes flush_times_;
-  std::atomic<bool> flush_all_ = false;
+  // The calls of FlushForFenced() are numbered. The map has the number of the last call for each fenced broker.
+  std::atomic<uint64_t> requested_flush_ = 0, completed_flush_ = 0;
+  AtomicSharedPtr<const std::map<NodeId, uint64_t>> fenced_{
+      std::make_shared<const std::map<NodeId, uint64_t>>()};
   Partitions new_partitions_;  // The lane of `directories_` guards this member.
   Partitions without_files_;   // The partitions whose files the next CreateFiles() creates.
 };

@@ -450,7 +450,25 @@ env::Task<void> ReplicaSet::SetLeadership(const std::vector<AssignedPartition>& 
   co_await fetchers_->Follow(std::move(changes));
 }
 
+std::vector<NodeId> ReplicaSet::FlushedForFenced() const {
+  // A broker may have served and been fenced again without this one's knowledge.
+  if (options_.replication != nullptr && options_.replication->may_be_outdated()) return {};
+  return maintenance_.FlushedForFenced();
+}
+
 env::Task<void> ReplicaSet::ApplyBrokerChanges(const MetadataUpdate& update) {
+  if (update.before == nullptr || update.changes.everything || !update.changes.brokers.empty()) {
+    // The disk of a fenced broker may be replaced next, so it must not hold the only flushed copy of a record. Waiting
+    // for that flush here would delay the failover.
+    std::vector<NodeId> changed, unchanged;
+    for (const auto& [id, broker] : update.after->cluster.brokers) {
+      if (!broker.fenced || id == options_.node_id) continue;
+      const bool is_new = update.before == nullptr || update.changes.everything ||
+                          std::ranges::count(update.changes.brokers, id) > 0;
+      (is_new ? changed : unchanged).push_back(id);
+    }
+    maintenance_.FlushForFenced(changed, unchanged);
+  }
   if (update.before == nullptr) co_return;
   const auto serves = [](const metadata::BrokerRegistration* broker) {
     return broker != nullptr && !broker->fenced;
@@ -458,9 +476,6 @@ env::Task<void> ReplicaSet::ApplyBrokerChanges(const MetadataUpdate& update) {
   for (const NodeId broker : update.changes.brokers) {
     const bool is_back = serves(update.after->cluster.Broker(broker));
     if (serves(update.before->cluster.Broker(broker)) == is_back) continue;
-    // The disk of a fenced broker may be replaced next, so it must not hold the only flushed copy of a record. Waiting
-    // for that flush here would delay the failover.
-    if (!is_back) maintenance_.FlushAllSoon();
     const auto concerned = [&](const Partition& partition) {
       // A rolling restart changes many brokers at once, and this check saves two of three lookups for each.
       if (!partition.has_followers()) return false;

@@ -91,6 +91,8 @@ class ReplicaSet : public metadata::MetadataPublisher {
   MoveScheduler& mover() { return mover_; }
   LogMaintenance& maintenance() { return maintenance_; }
   LogCompactor& compactor() { return compactor_; }
+  // Returns the fenced brokers since whose fencing this one has flushed all its logs. It is thread-safe.
+  std::vector<NodeId> FlushedForFenced() const;
   LeaderlessLogs::Report leaderless_logs() const { return leaderless_.Current(); }
 
   std::string_view name() const override { return "replicas"; }

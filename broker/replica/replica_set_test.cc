@@ -364,8 +364,8 @@ TEST_F(ReplicaSetTest, SyncsWhenAnotherReplicaIsRemovedWithoutAReplacement) {
   EXPECT_EQ(Find(0)->local_log().unflushed_bytes(), 0u);
 }
 
-TEST_F(ReplicaSetTest, FlushesOnceInTheBackgroundWhenABrokerIsFenced) {
-  Register(Uuid(), kTwo);
+TEST_F(ReplicaSetTest, FlushesInTheBackgroundWhenABrokerIsFencedAndConfirmsIt) {
+  Register(Uuid(), kTwo, /*fenced=*/false);
   Assign(0, {kSelf, kTwo}, kSelf);
   Publish(true);
   const auto flushes_after = [this](bool fenced) {
@@ -375,12 +375,15 @@ TEST_F(ReplicaSetTest, FlushesOnceInTheBackgroundWhenABrokerIsFenced) {
     Register(Uuid(), kTwo, fenced);
     Publish();
     EXPECT_GT(Find(0)->local_log().unflushed_bytes(), 0u) << "the metadata must not wait for the disk";
+    EXPECT_TRUE(replicas_->FlushedForFenced().empty());
     Run(replicas_->maintenance().FlushTails());
+    EXPECT_EQ(replicas_->FlushedForFenced(), fenced ? std::vector{kTwo} : std::vector<NodeId>());
     return Find(0)->local_log().unflushed_bytes() == 0;
   };
   EXPECT_FALSE(flushes_after(/*fenced=*/false));
   EXPECT_TRUE(flushes_after(/*fenced=*/true));
-  EXPECT_FALSE(flushes_after(/*fenced=*/true));
+  EXPECT_TRUE(flushes_after(/*fenced=*/true)) << "the broker may have served between the two images";
+  EXPECT_FALSE(flushes_after(/*fenced=*/false));
 }
 
 TEST_F(ReplicaSetTest, AReplicaThatMovesToApacheKafkaIsSetAside) {

@@ -217,3 +217,5 @@ DOHLE_DEFINE_RULE(review_growth)
 // A serving broker restarts only if its partitions have enough other in-sync replicas. The controller's restart permit
 // checks that again.
 DOHLE_DEFINE_RULE(restart_waits_for_replicas)
+// The volumes of a fenced broker stay until the other replicas have confirmed that they have flushed their logs.
+DOHLE_DEFINE_RULE(await_flush_of_peers)

@@ -184,7 +184,11 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
       continue;
     }
     result.is_cordoned = IsCordoned(live_config.Current()->config, directory.path);
-    if (with_extensions) result.set_aside_bytes = directory.set_aside_bytes;
+    if (with_extensions) {
+      result.set_aside_bytes = directory.set_aside_bytes;
+      for (const NodeId broker : replicas.FlushedForFenced())
+        result.flushed_for_fenced.push_back(broker.value());
+    }
     std::map<std::string, DescribeLogDirsResponse::DescribeLogDirsTopic> topics;
     const auto add = [&](const TopicPartition& partition, uint64_t size_bytes, int64_t lag, bool future) {
       const int32_t index = partition.partition.value();

@@ -53,6 +53,7 @@ LogDirDescription DescribeLogDir(NodeId broker,
   dir.cordoned = result.is_cordoned;
   dir.unreported_losses = result.unreported_losses;
   dir.set_aside_bytes = result.set_aside_bytes;
+  for (const int32_t fenced : result.flushed_for_fenced) dir.flushed_for_fenced.emplace_back(fenced);
   for (const auto& topic : result.topics) {
     for (const auto& partition : topic.partitions) {
       (partition.is_future_key ? dir.future_replicas : dir.replicas)

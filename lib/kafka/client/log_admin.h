@@ -40,6 +40,8 @@ struct LogDirDescription {
   int32_t unreported_losses = 0;
   // The size of the stray logs and of other records that belong to no replica. Only Dohle reports it.
   int64_t set_aside_bytes = 0;
+  // The fenced brokers since whose fencing this broker has flushed all its logs. Only Dohle reports them.
+  std::vector<NodeId> flushed_for_fenced = {};
 };
 struct LogDirs {
   std::vector<LogDirDescription> dirs;

@@ -38,7 +38,8 @@ std::string PrintFields(const std::string& type, const Struct& fields) {
     // A message that does not use an extension is printed with the same fields as in Apache Kafka.
     if (field.tag >= kFirstExtensionTag) {
       const std::string unused = field.default_value.value_or(field.base == Base::kBool ? "false" : "0");
-      text += "  if (m." + field.name + (field.can_be_null() ? ".has_value())" : " != " + unused + ")");
+      const std::string is_used = field.array ? ".size() > 0)" : " != " + unused + ")";
+      text += "  if (m." + field.name + (field.can_be_null() ? ".has_value())" : is_used);
     }
     text += "  out." + method + "(\"" + field.name + "\", m." + field.name + ");\n";
   }

@@ -7,5 +7,5 @@ dohle_library(reconcile_cluster
        reconcile_backup reconcile_status http)
 
 dohle_test(reconcile_cluster_test
-  SRCS broker_versions_test.cc expectations_test.cc fencing_tracker_test.cc repair_tracker_test.cc
+  SRCS broker_versions_test.cc expectations_test.cc repair_tracker_test.cc
   DEPS reconcile_cluster env_sim)

@@ -399,7 +399,6 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     observation->topology = *std::move(topology);
     history.unreachable_voters.Observe(context_.env.clock.Now().nanoseconds() / 1'000'000,
                                        &observation->topology.quorum);
-    history.fencings.Observe(context_.env.clock.Now(), &observation->topology);
     observation->bootstrap = address;
     history.last_responder = address.bootstrap;
     history.addresses = addresses;
@@ -418,12 +417,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     break;
   }
   if (IsNoQuorumLeader(observation->observe_status)) history.quorum_was_lost = true;
-  if (history.addresses.empty()) {
-    if (history.interrupted) observation->observe_status = VotersDeletedError();
-    history.fencings.ObserveFailure(pods);
-    // A broker may also have started during the attempts.
-    history.fencings.ObserveFailure(LiveBrokerPods(*cluster, live_(cluster->meta.name)));
-  }
+  if (history.addresses.empty() && history.interrupted) observation->observe_status = VotersDeletedError();
 }
 
 bool ClusterObserver::IsQuorumStopping(const ClusterResource& cluster) const {

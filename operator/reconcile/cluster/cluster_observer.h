@@ -17,7 +17,6 @@
 #include "operator/reconcile/certificates/load_monitor.h"
 #include "operator/reconcile/cluster/broker_versions.h"
 #include "operator/reconcile/cluster/expectations.h"
-#include "operator/reconcile/cluster/fencing_tracker.h"
 #include "operator/reconcile/cluster/repair_tracker.h"
 #include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/healing/node_states.h"
@@ -95,7 +94,6 @@ class ClusterObserver {
  private:
   struct History {
     BrokerTraffic traffic;
-    FencingTracker fencings;
     RepairTracker repairs;
     ObjectStorageObserver object_storage;
     UnreachableVoterTracker unreachable_voters;

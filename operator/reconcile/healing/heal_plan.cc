@@ -178,9 +178,12 @@ class HealPlanner {
     const auto is_intact = [&](const Claim& claim) {
       return claim.index > 0 && !claim.deleting && !broker.HasLost(claim);
     };
-    if (intent == Intent::kWipe && std::ranges::any_of(broker.claims, is_intact)) {
+    const bool has_intact = intent == Intent::kWipe && std::ranges::any_of(broker.claims, is_intact);
+    if (has_intact || intent == Intent::kWipeLostNode) {
       if (auto flush = FlushObstacle(broker, *input_.topology)) return flush;
     }
+    if (has_intact && broker.serving)
+      return Obstacle::Brief("the broker must stop first, because it still serves from its other volumes");
     // Kubernetes may erase the volume of a deleted claim as soon as its Pod ends, unless the claim has the finalizer or
     // the volume is retained. A failed volume holds no served replica, so it only matters if it is the first one.
     const auto is_unprotected = [](const Claim& claim) {

@@ -91,6 +91,24 @@ void AddSizes(const client::LogDirs& dirs, const TopicStartIndexes& start_indexe
   }
 }
 
+void AddUnflushedPeers(const client::LogDirs& dirs, Topology* topology) {
+  std::set<NodeId> serving;
+  for (const BrokerInfo& broker : topology->brokers) {
+    if (!broker.fenced) serving.insert(broker.id);
+  }
+  for (BrokerInfo& broker : topology->brokers) {
+    if (!broker.fenced) continue;
+    std::set<NodeId> unconfirmed = serving;
+    for (const client::LogDirDescription& dir : dirs.dirs) {
+      if (Has(dir.flushed_for_fenced, broker.id)) unconfirmed.erase(dir.broker);
+    }
+    for (const PartitionInfo& partition : topology->partitions) {
+      if (unconfirmed.empty() || !Has(partition.replicas, broker.id)) continue;
+      for (const NodeId peer : partition.in_sync) broker.unflushed_peers.insert(unconfirmed.extract(peer));
+    }
+  }
+}
+
 QuorumInfo ToQuorum(const client::QuorumDescription& quorum) {
   QuorumInfo info;
   info.leader = quorum.leader;
@@ -231,6 +249,7 @@ Topology TopologyOf(const client::ClusterDescription& cluster,
     info->removing = removing;
   }
   AddSizes(dirs, start_indexes, &topology);
+  AddUnflushedPeers(dirs, &topology);
   for (BrokerInfo& broker : topology.brokers) broker.silent = !broker.fenced && broker.log_dirs.empty();
   topology.quorum = ToQuorum(quorum);
   return topology;

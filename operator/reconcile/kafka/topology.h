@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -60,7 +61,8 @@ struct BrokerInfo {
   int64_t droppable_bytes = 0;  // The sum over `log_dirs`.
   // True if the broker is cordoned, and may have a last copy or suspects a loss that the metadata does not list yet.
   bool has_unreported_losses = false;
-  bool just_fenced = false;  // True for the first few seconds in which the operator sees the broker fenced.
+  // If this broker is fenced, these are the in-sync replicas of its partitions that have not confirmed a flush since.
+  std::set<NodeId> unflushed_peers;
 
   // Returns the space that new records can use. It is meaningful only if `disk_free_bytes` is known.
   int64_t available_bytes() const { return disk_free_bytes + droppable_bytes; }

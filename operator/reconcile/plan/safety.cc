@@ -18,6 +18,11 @@
 namespace dohle::reconcile {
 namespace {
 
+constexpr char kMayHaveLostRecords[] =
+    "the volumes may have records that the cluster has lost (run `kubectl dohle cluster losses`, and "
+    "acknowledge "
+    "the losses once you have saved their records)";
+
 // States what each partition with a replica on the node needs. An in-sync replica only counts if its broker serves,
 // because the disk of a fenced broker may be lost too.
 enum class ReplicaRule {
@@ -57,7 +62,7 @@ enum class VoterRule {
 enum class CopyRule {
   kAnyCopies,  // The broker cannot report anything about a failed disk, which must be replaceable.
   kOnlyLost,  // The first volume has failed. The others go with it, so they need kNoLastCopy unless they are lost too.
-  kNoLastCopy,  // The wish waits until the broker has withdrawn its report.
+  kNoLastCopy,  // The wish waits until the broker has withdrawn its report, and all losses are acknowledged.
 };
 
 // States how the Pod ends. Only the last value concerns claims.
@@ -290,21 +295,27 @@ std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* t
     if (auto refusal = check.CheckPartition(rule.replicas, partition))
       return Obstacle::Brief(*std::move(refusal));
   }
+  const bool is_given_up = intent == Intent::kGiveUp || intent == Intent::kDeleteGivenUp;
   if (rule.copies == CopyRule::kNoLastCopy && node.may_have_last_copy()) {
     // A broker that the user has given up never runs again, so it cannot withdraw its report.
-    if (intent != Intent::kGiveUp && intent != Intent::kDeleteGivenUp)
-      return Obstacle::Brief(kMayHaveLastCopy);
+    if (!is_given_up) return Obstacle::Brief(kMayHaveLastCopy);
     return Obstacle::Brief(fmt::format("{}; to give them up, remove the annotation {} from its claims",
                                        kMayHaveLastCopy, resources::kLastCopyAnnotation));
   }
+  // A broker that has stopped cannot report that it has the records of a later loss.
+  const bool may_lack_records = !resources::IsDedicated(node.id.value()) && !is_given_up &&
+                                topology->has_losses.value_or(rule.data == DataRule::kDiscardsData);
+  if (rule.copies == CopyRule::kNoLastCopy && may_lack_records) return Obstacle::Brief(kMayHaveLostRecords);
   if (auto refusal = check.CheckQuorum(rule.voters)) return Obstacle::Brief(*std::move(refusal));
   if (auto obstacle = rule.pod == PodRule::kGone ? FlushObstacle(node, *topology) : std::nullopt)
     return obstacle;
-  if (rule.copies != CopyRule::kOnlyLost || !node.may_have_last_copy()) return std::nullopt;
+  if (rule.copies != CopyRule::kOnlyLost || !(node.may_have_last_copy() || may_lack_records))
+    return std::nullopt;
   for (const Claim& claim : node.claims) {
     if (claim.index > 0 && !claim.unbound && !node.HasLost(claim))
       return Obstacle::NeedsUser(fmt::format("claim {} may be intact and would be replaced too, but {}",
-                                             claim.name, kMayHaveLastCopy));
+                                             claim.name,
+                                             may_lack_records ? kMayHaveLostRecords : kMayHaveLastCopy));
   }
   return std::nullopt;
 }
@@ -314,9 +325,11 @@ std::optional<Obstacle> FlushObstacle(const Node& node, const Topology& topology
   if (broker == nullptr || ReplicasOn(topology, node.id) == 0) return std::nullopt;
   const PodState& pod = node.pod;
   const bool exited = pod.ExitedWith(kDiskFailureExitCode) && !pod.container_running;
-  const bool just_stopped = broker->fenced ? broker->just_fenced : !pod.exists() || pod.deleting || exited;
-  if (!just_stopped) return std::nullopt;
-  return Obstacle::Brief("the broker has just stopped, and the other replicas must flush their logs first");
+  if (!broker->fenced && (!pod.exists() || pod.deleting || exited))
+    return Obstacle::Brief("the broker has just stopped, and the other replicas must flush their logs first");
+  if (broker->unflushed_peers.empty() || !DOHLE_RULE(await_flush_of_peers)) return std::nullopt;
+  return Obstacle::Brief(fmt::format("broker {} has not confirmed yet that it has flushed its replicas",
+                                     broker->unflushed_peers.begin()->value()));
 }
 
 bool HasEndangeredClaim(const Node& node) {

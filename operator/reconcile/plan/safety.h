@@ -35,8 +35,8 @@ struct JudgeScope {
 std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* topology,
                               const JudgeScope& scope = {});
 
-// Returns an obstacle if `node` has stopped so recently that only its volumes may have flushed some records. The other
-// replicas flush when it is fenced. Its volumes must not be given up until they have had the time for that.
+// Returns an obstacle if `node` has stopped, and only its volumes may have flushed some records. The other replicas flush
+// when it is fenced. Its volumes must not be given up until they have confirmed that.
 std::optional<Obstacle> FlushObstacle(const Node& node, const Topology& topology);
 
 // Returns true if `node` must keep its Pod, because that Pod uses a deleted claim whose volume is not retained.

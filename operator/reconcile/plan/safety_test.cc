@@ -94,7 +94,19 @@ TEST_F(SafetyTest, OnlyAFailedVolumeIsReplacedDespiteAPossibleLastCopy) {
   EXPECT_TRUE(Allows(Intent::kWipe, 3));
 }
 
-TEST_F(SafetyTest, AnIntactVolumeStaysUntilTheOtherReplicasCouldFlush) {
+TEST_F(SafetyTest, AnUnacknowledgedLossKeepsTheVolumesUnlessTheUserHasGivenThemUp) {
+  TakeDown(3);
+  topology_.SetLag(3, 60'000)->partitions[0].in_sync = {NodeId(2), NodeId(4)};
+  ASSERT_TRUE(Allows(Intent::kDeleteDrained, 3) && Allows(Intent::kStayStopped, 3));
+  topology_->has_losses = std::nullopt;
+  EXPECT_FALSE(Allows(Intent::kDeleteDrained, 3) || Allows(Intent::kDiscard, 3));
+  EXPECT_TRUE(Allows(Intent::kStayStopped, 3)) << "one failed request must not start the broker again";
+  topology_->has_losses = true;
+  EXPECT_FALSE(Allows(Intent::kDeleteDrained, 3) || Allows(Intent::kStayStopped, 3));
+  EXPECT_TRUE(Allows(Intent::kDeleteGivenUp, 3));
+}
+
+TEST_F(SafetyTest, AnIntactVolumeStaysUntilTheOtherReplicasHaveFlushed) {
   EXPECT_FALSE(FlushObstacle(nodes_[3], *topology_));
   EXPECT_TRUE(FlushObstacle({.id = NodeId(3)}, *topology_)) << "the Pod has ended before the fencing";
   nodes_.by_id[3].pod.deleting = true;
@@ -102,7 +114,7 @@ TEST_F(SafetyTest, AnIntactVolumeStaysUntilTheOtherReplicasCouldFlush) {
   TakeDown(3);
   topology_.SetLag(3, 60'000)->partitions[0].in_sync = {NodeId(2), NodeId(4)};
   EXPECT_TRUE(Allows(Intent::kDeleteDrained, 3));
-  topology_->brokers[3].just_fenced = true;
+  topology_->brokers[3].unflushed_peers = {NodeId(2)};
   EXPECT_FALSE(Allows(Intent::kDeleteDrained, 3) || Allows(Intent::kDeleteGivenUp, 3));
   topology_->partitions.clear();
   EXPECT_TRUE(Allows(Intent::kDeleteDrained, 3)) << "a broker without replicas does not wait";

@@ -26,6 +26,7 @@ EXTENSIONS = {
     ),
     ("BrokerHeartbeatRequest", "leaderless_logs"),
     ("CreateTopicsRequest", "automatic"),
+    ("DescribeLogDirsResponse", "flushed_for_fenced"),
     ("DescribeLogDirsResponse", "set_aside_bytes"),
     ("DescribeLogDirsResponse", "unreported_losses"),
     ("FetchRequest", "reader_purpose"),
