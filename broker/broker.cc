@@ -332,7 +332,7 @@ void Broker::Parts::MakeComponents() {
           live_config,
           cache,
           data->partitions(),
-          data->losses(),
+          data->losses().sink(),
           topic_metrics,
           server_metrics,
           commit_gate,

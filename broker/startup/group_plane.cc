@@ -36,7 +36,7 @@ GroupPlane::GroupPlane(env::Env& env, Components components, const Uuid& incarna
       publisher(StartupConfigOf(components).node_id, incarnation_id, groups),
       marker_writer(server::LocalPartitions(StartupConfigOf(components).node_id, components.partitions,
                                             components.cache),
-                    groups, components.losses, env,
+                    groups, components.report_loss, env,
                     absl::Milliseconds(StartupConfigOf(components).request_timeout_ms)) {}
 
 }  // namespace dohle

@@ -18,7 +18,7 @@ struct GroupPlane {
     const server::LiveConfig& live_config;
     const metadata::MetadataCache& cache;
     const replica::PartitionRegistry& partitions;
-    replica::LossRecorder& losses;
+    kafka::LossSink report_loss;
     server::TopicMetricsTable& topic_metrics;
     const server::ServerMetrics& server_metrics;
     std::shared_ptr<const coordinator::CommitGate> gate;

@@ -16,9 +16,9 @@ server::TransactionVerifier::Options ToVerifierOptions(const server::LiveConfig&
                                        kafka::TransactionMarker marker) {
     return markers.Write(topic, partition, marker);
   };
-  const auto record_loss = [&markers](const kafka::Loss& loss) { return markers.RecordLoss(loss); };
   return {enabled, absl::Milliseconds(config.add_partitions_to_txn_retry_backoff_ms),
-          absl::Milliseconds(config.add_partitions_to_txn_retry_backoff_max_ms), write_marker, record_loss};
+          absl::Milliseconds(config.add_partitions_to_txn_retry_backoff_max_ms), write_marker,
+          markers.report_loss()};
 }
 
 }  // namespace

@@ -120,13 +120,13 @@ TEST_F(TransactionalProduceTest, NewEpochAbortsATransactionThatLostItsMarker) {
   }
 }
 
-TEST_F(TransactionalProduceTest, LostMarkerIsReportedBeforeTheAbort) {
+TEST_F(TransactionalProduceTest, LostMarkerIsReportedOnlyIfTheAbortIsReplicated) {
   EXPECT_EQ(Send(11, 0, 0), ErrorCode::kNone);
   EXPECT_EQ(Send(11, 0, 1), ErrorCode::kNone);
-  loss_error_ = UnavailableError("the report cannot be stored");
+  marker_error_ = ErrorCode::kNotLeaderOrFollower;
   EXPECT_EQ(Send(11, 1, 0), ErrorCode::kNotEnoughReplicas);
-  EXPECT_TRUE(TransactionIsOpen());
-  loss_error_ = OkStatus();
+  EXPECT_TRUE(lost_offsets_.empty()) << "a successor may have the marker";
+  marker_error_ = ErrorCode::kNone;
   EXPECT_EQ(Send(11, 1, 0), ErrorCode::kNone);
   EXPECT_EQ(lost_offsets_, std::vector<std::string>{"0 to 1"});
 }

@@ -12,7 +12,6 @@
 #include "broker/server/config/internal_topics.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
-#include "lib/env/run_on.h"
 #include "lib/env/time_slice.h"
 
 namespace dohle::server {
@@ -79,10 +78,6 @@ kafka::Loss LossOfUnmarkedTransaction(const replica::Partition& partition,
           .end_offset = last.value() + 1};
 }
 
-env::Task<Status> MarkerWriter::RecordLoss(kafka::Loss loss) const {
-  return env::RunOn(*env_.executors.front(), losses_.Record(std::move(loss)));
-}
-
 env::Task<ErrorCode> MarkerWriter::Write(std::string_view topic, PartitionIndex index,
                                          kafka::TransactionMarker marker) const {
   const auto partition = partitions_.Find(topic, index);
@@ -92,9 +87,6 @@ env::Task<ErrorCode> MarkerWriter::Write(std::string_view topic, PartitionIndex 
   std::optional<kafka::Loss> loss;
   auto abort_if_outcome_is_lost = [&](const storage::Log& stored, Offset) {
     if (!HasEarlierOpenTransaction(stored, marker)) return OkStatus();
-    log::LimitedWarning("transaction",
-                        "Aborting an earlier transaction of producer {} in {}, because its marker was lost.",
-                        marker.producer_id.value(), ToString(partition->name()));
     loss = LossOfUnmarkedTransaction(*partition,
                                      stored.producers().producers().find(marker.producer_id)->second);
     marker.commit = false;
@@ -102,19 +94,22 @@ env::Task<ErrorCode> MarkerWriter::Write(std::string_view topic, PartitionIndex 
   };
   // If this broker is not the leader, the write below reports that.
   if (marker.commit) (void)co_await partition->WithLog(abort_if_outcome_is_lost);
-  if (loss) {
-    const Status recorded = co_await RecordLoss(*loss);
-    if (!recorded.ok()) co_return ErrorCode::kKafkaStorageError;
-  }
-  if (topic == kConsumerOffsetsTopic) {
-    const ErrorCode error = co_await groups_.WriteMarker(index, marker);
+  const ErrorCode error = co_await Append(*partition, marker);
+  if (loss && error == ErrorCode::kNone) report_loss_(*std::move(loss));
+  co_return error;
+}
+
+env::Task<ErrorCode> MarkerWriter::Append(replica::Partition& partition,
+                                          kafka::TransactionMarker marker) const {
+  if (partition.name().topic == kConsumerOffsetsTopic) {
+    const ErrorCode error = co_await groups_.WriteMarker(partition.name().partition, marker);
     co_return ToMarkerError(error);
   }
-  const auto appended = co_await partition->AppendMarker(marker, env_.clock.WallTimeMs());
+  const auto appended = co_await partition.AppendMarker(marker, env_.clock.WallTimeMs());
   if (!appended.ok()) co_return ToMarkerError(replica::ErrorCodeOf(appended.status()));
   if (appended->committed) co_return ErrorCode::kNone;
   const Status committed =
-      co_await partition->WaitUntilCommitted(appended->last_offset + 1, appended->leader_epoch, timeout_);
+      co_await partition.WaitUntilCommitted(appended->last_offset + 1, appended->leader_epoch, timeout_);
   co_return ToMarkerError(replica::ErrorCodeOf(committed));
 }
 

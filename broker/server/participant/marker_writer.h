@@ -9,12 +9,12 @@
 #include <string_view>
 
 #include "absl/time/time.h"
-#include "broker/replica/partition/loss_recorder.h"
 #include "broker/replica/partition/partition.h"
 #include "broker/server/api/local_partitions.h"
 #include "lib/env/env.h"
 #include "lib/env/task.h"
 #include "lib/kafka/error_code.h"
+#include "lib/kafka/loss.h"
 #include "lib/kafka/messages/write_txn_markers_request.h"
 #include "lib/kafka/messages/write_txn_markers_response.h"
 #include "lib/kafka/transaction_marker.h"
@@ -25,16 +25,21 @@ class GroupCoordinator;
 
 namespace dohle::server {
 
-// Describes the abort of the open transaction of `producer`, whose marker all replicas have lost.
+// Describes the abort of the open transaction of `producer`, whose marker all replicas have lost. Report the result only
+// after the abort marker is replicated, because a deposed leader merely lacks the marker that its successor has written.
 kafka::Loss LossOfUnmarkedTransaction(const replica::Partition& partition,
                                       const storage::ProducerEntry& producer);
 
 class MarkerWriter {
  public:
   // `timeout` limits the wait for the replication of a marker. The references must outlive this object.
-  MarkerWriter(LocalPartitions partitions, coordinator::GroupCoordinator& groups,
-               replica::LossRecorder& losses, env::Env& env, absl::Duration timeout)
-      : partitions_(partitions), groups_(groups), losses_(losses), env_(env), timeout_(timeout) {}
+  MarkerWriter(LocalPartitions partitions, coordinator::GroupCoordinator& groups, kafka::LossSink report_loss,
+               env::Env& env, absl::Duration timeout)
+      : partitions_(partitions),
+        groups_(groups),
+        report_loss_(std::move(report_loss)),
+        env_(env),
+        timeout_(timeout) {}
 
   // Appends `marker` to one partition, and returns NONE when it is replicated. A repeated marker succeeds too.
   // `topic` must outlive the task. The errors are those that Apache Kafka's coordinator understands:
@@ -51,14 +56,14 @@ class MarkerWriter {
   // one entry for each producer id. It borrows the topic names from `request`, which must outlive the task.
   env::Task<kafka::WriteTxnMarkersResponse> WriteAll(const kafka::WriteTxnMarkersRequest& request) const;
 
-  // Stores a result of LossOfUnmarkedTransaction() durably. It must succeed before the transaction is aborted,
-  // because the abort removes the only evidence of the loss.
-  env::Task<Status> RecordLoss(kafka::Loss loss) const;
+  const kafka::LossSink& report_loss() const { return report_loss_; }
 
  private:
+  env::Task<kafka::ErrorCode> Append(replica::Partition& partition, kafka::TransactionMarker marker) const;
+
   const LocalPartitions partitions_;
   coordinator::GroupCoordinator& groups_;
-  replica::LossRecorder& losses_;
+  const kafka::LossSink report_loss_;
   env::Env& env_;
   const absl::Duration timeout_;
 };

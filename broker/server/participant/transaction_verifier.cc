@@ -156,13 +156,9 @@ env::Task<bool> TransactionVerifier::AbortEarlierTransaction(const Transactional
   // If this broker has lost the leadership, the append rejects the batch's guard.
   (co_await partition.WithLog(find)).IgnoreError();
   if (!marker) co_return true;
-  const Status recorded = co_await options_.record_loss(loss);
-  if (!recorded.ok()) co_return false;
   const TopicPartition& name = partition.name();
-  log::LimitedWarning("transaction",
-                      "Aborting an earlier transaction of producer {} in {}, because its marker was lost.",
-                      producer.id.value(), ToString(name));
   const ErrorCode error = co_await options_.write_marker(name.topic, name.partition, *marker);
+  if (error == ErrorCode::kNone) options_.report_loss(std::move(loss));
   co_return error == ErrorCode::kNone;
 }
 

@@ -4,7 +4,7 @@
 //
 // A coordinator confirms a producer epoch only after the markers of all earlier epochs are replicated. If such an
 // earlier transaction is still open, all replicas have lost its marker. The verifier aborts it, because its records
-// would otherwise be committed together with the new transaction. It reports a loss first, because the marker may
+// would otherwise be committed together with the new transaction. It then reports a loss, because the marker may
 // have been a commit.
 //
 // The class is thread-safe. Verify() must not be called from inside a lane.
@@ -62,8 +62,7 @@ class TransactionVerifier {
     // Does the same as MarkerWriter::Write(). It must not be null.
     std::function<env::Task<kafka::ErrorCode>(std::string_view, PartitionIndex, kafka::TransactionMarker)>
         write_marker;
-    // Does the same as MarkerWriter::RecordLoss(). It must not be null.
-    std::function<env::Task<Status>(kafka::Loss)> record_loss;
+    kafka::LossSink report_loss;  // It must not be null.
   };
 
   // The references must outlive this object.
@@ -94,7 +93,7 @@ class TransactionVerifier {
   // Asks the coordinator, and stores the errors.
   env::Task<void> Confirm(const TransactionalProducer& producer, std::vector<Unverified> unverified);
   // Aborts the producer's open transaction if it has an earlier epoch than the confirmed one. Returns false if the
-  // report of the loss or the marker has failed.
+  // marker has failed.
   env::Task<bool> AbortEarlierTransaction(const TransactionalProducer& producer,
                                           replica::Partition& partition) const;
 

@@ -213,11 +213,6 @@ class ReplicationHandlersTest : public ::testing::Test {
     co_return replica::ErrorCodeOf(appended.status());
   }
 
-  env::Task<Status> RecordVerifierLoss(kafka::Loss loss) {
-    if (loss_error_.ok()) lost_offsets_.push_back(kafka::LostOffsetsText(loss));
-    co_return loss_error_;
-  }
-
   env::SimWorld world_;
   env::SimNode& node_;
   env::Env& env_;
@@ -236,16 +231,16 @@ class ReplicationHandlersTest : public ::testing::Test {
   const LocalPartitions local_partitions_;
   FakeCoordinatorClient coordinator_;
   kafka::ErrorCode marker_error_ = kafka::ErrorCode::kNone;
-  Status loss_error_;
   std::vector<std::string> lost_offsets_;
-  TransactionVerifier verifier_{{[] { return true; }, absl::Milliseconds(20), absl::Milliseconds(100),
-                                 [this](std::string_view, PartitionIndex, kafka::TransactionMarker marker) {
-                                   return AppendVerifierMarker(marker);
-                                 },
-                                 [this](const kafka::Loss& loss) { return RecordVerifierLoss(loss); }},
-                                coordinator_,
-                                env_.clock,
-                                registry_};
+  TransactionVerifier verifier_{
+      {[] { return true; }, absl::Milliseconds(20), absl::Milliseconds(100),
+       [this](std::string_view, PartitionIndex, kafka::TransactionMarker marker) {
+         return AppendVerifierMarker(marker);
+       },
+       [this](const kafka::Loss& loss) { lost_offsets_.push_back(kafka::LostOffsetsText(loss)); }},
+      coordinator_,
+      env_.clock,
+      registry_};
   const ProduceComponents produce_;
   const FetchComponents fetch_;
   ConnectionInfo connection_;
