@@ -159,7 +159,8 @@ StatusOr<size_t> Faults::Inject(const Fault& fault) {
 std::vector<std::shared_ptr<Volume>> Faults::VolumesDamagedBy(const Fault& fault) const {
   using enum FaultKind;
   const FaultKind kind = fault.kind;
-  if (kind == kDeleteClaim || kind == kEmptyDisk || kind == kRemoveFiles || kind == kCorruptFiles)
+  if (kind == kDeleteClaim || kind == kEmptyDisk || kind == kRemoveFiles || kind == kCorruptFiles ||
+      kind == kFailDisk)
     return machines_.VolumesOf(fault.target);
   if (kind != kPowerCut && kind != kLoseNode) return {};
   const Machine* named = machines_.Find(fault.target);
@@ -231,8 +232,10 @@ Status Faults::DamageFiles(const Effect& effect) {
       continue;
     }
     for (const auto& [path, content] : FilesOf(*volume->disk, pattern)) {
-      if (!content.empty())
-        matched = volume->disk->Corrupt(path, surroundings_.sim.random().Below(content.size()));
+      if (content.empty()) continue;
+      matched |= volume->disk->Corrupt(path, surroundings_.sim.random().Below(content.size()));
+      // A change of cached bytes would be corrupt memory, which is outside the fault model.
+      (*volume->disk->Find(path))->evicted_bytes = content.size();
     }
   }
   return matched ? OkStatus() : MakeStatus(StatusCode::kNotFound, "no file matches \"{}\"", pattern);

@@ -37,7 +37,8 @@ class SimFile : public File {
     return position < content.size() ? content.copy(buffer, n, position) : 0;
   }
   StatusOr<size_t> ReadAtIfCached(uint64_t position, char* buffer, size_t n) const override {
-    if (incarnation_->alive && (incarnation_->disk.ReadIsCold() || position >= inode_->content().size()))
+    if (incarnation_->alive && (incarnation_->disk.ReadIsCold() || position < inode_->evicted_bytes ||
+                                position >= inode_->content().size()))
       return MakeStatus(StatusCode::kUnavailable, "{} at {} is not cached", path_, position);
     return ReadAt(position, buffer, n);
   }

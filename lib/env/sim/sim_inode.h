@@ -25,6 +25,7 @@ class SimInode {
 
   bool is_directory() const { return is_directory_; }
   int64_t modified_ms = 0;
+  uint64_t evicted_bytes = 0;  // The page cache never has this many bytes at the start of the file.
   // Counts a reference from a directory entry or an open handle. The file's bytes count as used while it has
   // at least one reference.
   void AddUser() {

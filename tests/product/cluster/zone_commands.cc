@@ -104,6 +104,7 @@ class ZoneGuard {
   Inspector inspector_;
   const env::Clock* clock_ = nullptr;
   int64_t now_ms_ = 0;
+  int64_t heartbeat_ms_ = 0, heartbeat_seen_ms_ = 0;
   std::map<std::string, int64_t> suspicions_, earlier_;
   std::string uid_;
   std::vector<std::string> listed_;
@@ -136,6 +137,9 @@ void ZoneGuard::OnInspection(const Inspection& now) {
               now_ms_);
   }
   const api::ClusterStatus status = api::DecodeClusterStatus(*cluster);
+  // The operator's clock may be wrong, so only the change of its heartbeat counts.
+  if (std::exchange(heartbeat_ms_, status.heartbeat_ms) != status.heartbeat_ms)
+    heartbeat_seen_ms_ = previous_ms;
   JudgeSpread(now);
   JudgeOutage(now, status);
   JudgeClaims(now, status);
@@ -218,7 +222,7 @@ void ZoneGuard::JudgeClaims(const Inspection& now, const api::ClusterStatus& sta
     const auto compare = [&](const char* field, const api::Observed<bool>& claim, bool truth) {
       if (claim == api::Observed(!truth))
         Suspect(fmt::format("The status is wrong: {} is {} for {}.", field, !truth, zone.name),
-                status.heartbeat_ms);
+                heartbeat_seen_ms_);
     };
     compare("partitionsSurvive", zone.partitions_survive, partitions);
     compare("quorumSurvives", zone.quorum_survives, quorum);

@@ -12,6 +12,8 @@
 #include "operator/api/decode.h"
 #include "operator/k8s/object.h"
 #include "operator/local/object_fields.h"
+#include "tests/product/promises/copies.h"
+#include "tests/product/promises/standby.h"
 
 namespace dohle::product::promises {
 namespace {
@@ -290,6 +292,10 @@ env::Task<Status> Administrator::ListAndAcknowledge() {
     ids.push_back(loss.id);
   }
   if (ids.empty()) co_return OkStatus();
+  for (const std::shared_ptr<Volume>& volume : world_.volumes()) {
+    if (!volume->destroyed && IsPartOf(volume->claim, kStandby) == (name_ == kStandby))
+      history_.kept_records.merge(FindAllRecords(FilesOf(*volume->disk, "*.log")));
+  }
   co_return co_await kafka::client::AcknowledgeLosses(cluster_, std::move(ids));
 }
 

@@ -274,7 +274,8 @@ env::Task<void> Application::Produce(int32_t index) {
     co_await writer.AwaitProducerId(&producer);
     const ErrorCode error = co_await writer.Write(&producer, DrawRecords(index));
     if (error != ErrorCode::kNone) {
-      journal_.Fail(fmt::format("writing to {} failed with {}", ToString(partition), kafka::Name(error)));
+      journal_.Fail(fmt::format("writing to {} failed with {}", ToString(partition), kafka::Name(error)),
+                    error);
       producer.producer_id = kNoProducerId;
     }
     journal_.EndWait(wait);
@@ -308,8 +309,8 @@ env::Task<void> Application::Transact() {
     if (succeeded) {
       journal_.EndWait(std::exchange(wait, nullptr));
     } else {
-      journal_.Fail(fmt::format("a transaction of {} failed with {}", name_,
-                                kafka::Name(error != ErrorCode::kNone ? error : producer.last_error())));
+      const ErrorCode cause = error != ErrorCode::kNone ? error : producer.last_error();
+      journal_.Fail(fmt::format("a transaction of {} failed with {}", name_, kafka::Name(cause)), cause);
     }
     co_await env::Sleep(absl::Milliseconds(random_.Between(100, 1000)));
   }
@@ -394,7 +395,7 @@ env::Task<void> Application::Poll(Consumer* consumer, TopicPartition partition,
       journal_.Fail(fmt::format("{} found {} truncated from {} to {}", consumer->member.name(),
                                 ToString(partition), before, *position.offset));
   }
-  if (absl::IsDataLoss(status)) journal_.Fail(std::string(Message(status)));
+  if (absl::IsDataLoss(status)) journal_.Fail(std::string(Message(status)), ErrorCode::kCorruptMessage);
   if (absl::IsOutOfRange(status)) {
     const int64_t reset = options_.replays ? sim::kLogStart : sim::kLogEnd;
     const StatusOr<int64_t> end = co_await sim::ListOffset(&consumer->fetcher, partition, reset);

@@ -56,7 +56,12 @@ void BucketDamage::AfterFault(const Copies& volumes, int64_t now_ms) {
     if (!chunk) continue;
     Destruction destruction = Compare(*chunk, volumes);
     if (destruction.first_offsets.empty()) {
-      replaceable_.insert(key);
+      // Once a replica has verified the chunk and dropped its records, the others may drop theirs on that evidence.
+      const auto has_dropped = [&](const auto& log) {
+        const auto range = chunk->ranges.find(log.first);
+        return range != chunk->ranges.end() && log.second.first > range->second.first;
+      };
+      if (std::ranges::none_of(volumes.ranges, has_dropped)) replaceable_.insert(key);
       continue;
     }
     replaceable_.erase(key);

@@ -63,6 +63,9 @@ class Checker {
   bool FollowsExpiredOffset(const Write& write, const Group& group) const;
   bool IsServedAfter(const Write& write, int64_t ms) const;
   bool IsDisturbed(int64_t from_ms, int64_t until_ms, bool only_operator = false) const;
+  // Returns the longest part of this period that one request has waited on a connection that a power cut had ended.
+  int64_t TimeoutAfterPowerCutMs(int64_t from_ms, int64_t until_ms) const;
+  void CheckFailure(const Failure& failure);
 
   // Records a violation, unless `rule` already has one.
   void Violate(std::string_view rule, const std::string& details) {
@@ -83,6 +86,7 @@ class Checker {
       keys_;  // Write::successors points into it.
   std::set<std::string_view> violated_;
   Judgement result_;
+  const Destruction no_destruction_;  // It is the cause of a record that was only set aside.
 };
 
 Checker::Checker(const History& history) : h_(history) {
@@ -109,6 +113,14 @@ bool Checker::IsDisturbed(int64_t from_ms, int64_t until_ms, bool only_operator)
     return disturbance.from_ms <= until_ms && from_ms <= disturbance.until_ms &&
            (disturbance.silences_operator || !only_operator);
   });
+}
+
+int64_t Checker::TimeoutAfterPowerCutMs(int64_t from_ms, int64_t until_ms) const {
+  int64_t longest_ms = 0;
+  for (const int64_t ended_ms : h_.timeouts_after_power_cuts_ms)
+    longest_ms =
+        std::max(longest_ms, std::min(until_ms, ended_ms) - std::max(from_ms, ended_ms - kMaxPauseMs));
+  return longest_ms;
 }
 
 bool Checker::IsServedAfter(const Write& write, int64_t ms) const {
@@ -188,6 +200,9 @@ std::optional<Limit> Checker::ExcuseOf(const Write& write, int64_t at_ms, const 
       }
     }
   }
+  if (!excuse && write.committed_ms() >= h_.first_tier_until_ms && h_.kept_records.contains(write.id) &&
+      h_.reported_losses.contains(write.record->partition))
+    accept(kOnlySetAside, no_destruction_);
   return excuse;
 }
 
@@ -394,8 +409,9 @@ void Checker::CheckWait(const Wait& wait) {
     return fmt::format("{} waited from {} to {}", wait.what, Time(wait.from_ms), Time(until_ms));
   };
   if (!IsDisturbed(wait.from_ms, until_ms)) {
-    result_.longest_pause_ms = std::max(result_.longest_pause_ms, until_ms - wait.from_ms);
-    if (until_ms - wait.from_ms > kMaxPauseMs) Violate("A client has paused without a fault", details());
+    const int64_t pause_ms = until_ms - wait.from_ms - TimeoutAfterPowerCutMs(wait.from_ms, until_ms);
+    result_.longest_pause_ms = std::max(result_.longest_pause_ms, pause_ms);
+    if (pause_ms > kMaxPauseMs) Violate("A client has paused without a fault", details());
   }
   const int64_t limit_ms =
       kMaxUnreportedOutageMs + (IsDisturbed(wait.from_ms, until_ms, true) ? kStaleStatusMs : 0);
@@ -410,6 +426,23 @@ void Checker::CheckWait(const Wait& wait) {
       Violate("The status hides an outage",
               fmt::format("{}, but the Cluster claimed health from {} on", details(), Time(claimed_from_ms)));
     }
+  }
+}
+
+void Checker::CheckFailure(const Failure& failure) {
+  if (IsDisturbed(failure.at_ms, failure.at_ms)) return;
+  // A healthy Cluster may not have found the damage yet. The last scan demands that it is repaired.
+  if (failure.error == kafka::ErrorCode::kCorruptMessage && h_.first_corruption_ms <= failure.at_ms) return;
+  const bool follows_listed_loss = std::ranges::any_of(h_.destructions, [&](const Destruction& destruction) {
+    return destruction.at_ms <= failure.at_ms &&
+           std::ranges::any_of(destruction.first_offsets,
+                               [&](const auto& entry) { return h_.reported_losses.contains(entry.first); });
+  });
+  if (failure.error == kafka::ErrorCode::kOutOfOrderSequenceNumber && follows_listed_loss) {
+    result_.limits.insert(kSequenceErrorAfterLoss);
+  } else {
+    Violate("A client has failed without a fault",
+            fmt::format("{} at {}", failure.what, Time(failure.at_ms)));
   }
 }
 
@@ -433,20 +466,19 @@ Judgement Checker::Run() {
     CheckDeadLetters(name, group);
   }
   for (const Wait& wait : h_.waits) CheckWait(wait);
-  for (const Failure& failure : h_.failures) {
-    if (!IsDisturbed(failure.at_ms, failure.at_ms))
-      Violate("A client has failed without a fault",
-              fmt::format("{} at {}", failure.what, Time(failure.at_ms)));
-  }
+  for (const Failure& failure : h_.failures) CheckFailure(failure);
+  if (h_.first_tier_until_ms == kNever && !h_.may_suspect_losses && !h_.reported_losses.empty())
+    Violate("A loss is reported in the first tier", ToString(*h_.reported_losses.begin()));
   for (const LagReading& reading : h_.lags) CheckLag(reading);
   const auto may_be_gone = [this](RecordId id, int64_t at_ms) {
     const Destruction* cause = nullptr;
     return MayBeCleanedUp(writes_.at(id), at_ms) || ExcuseOf(writes_.at(id), at_ms, &cause);
   };
-  CheckKeyOrder(
-      h_, {may_be_gone, [this](int64_t from_ms, int64_t until_ms) { return IsDisturbed(from_ms, until_ms); },
-           [this](RecordId id) { return Describe(writes_.at(id)); },
-           [this](std::string_view rule, const std::string& details) { Violate(rule, details); }});
+  const auto is_disturbed = [this](int64_t from_ms, int64_t until_ms) {
+    return IsDisturbed(from_ms, until_ms) || TimeoutAfterPowerCutMs(from_ms, until_ms) > 0;
+  };
+  CheckKeyOrder(h_, {may_be_gone, is_disturbed, [this](RecordId id) { return Describe(writes_.at(id)); },
+                     [this](std::string_view rule, const std::string& details) { Violate(rule, details); }});
   return std::move(result_);
 }
 

@@ -3,8 +3,10 @@
 //  1. An acknowledged record is served as long as an intact copy exists on a volume or in the bucket, and every group
 //     receives it. A durable record stays durable. Deleted and aborted records never return. A record that a share
 //     group gives up gets its dead letter.
-//  2. Without a fault, no client fails, skips a record, or pauses for longer than kMaxPauseMs.
-//  3. If clients cannot work or records were lost, the status reports it in time. The published lag is the true lag.
+//  2. Without a fault, no client fails, skips a record, or pauses for longer than kMaxPauseMs. A pause may also
+//     include one request timeout on a connection that a power cut has ended.
+//  3. If clients cannot work or records were lost, the status reports it in time. In the first tier, it reports no
+//     loss. The published lag is the true lag.
 //  4. Following the advice in the status loses nothing more, and every complete restore point restores.
 //
 // Only damage beyond the first tier of the fault model can excuse a loss, so the first promise also covers the actions of
@@ -35,7 +37,7 @@ inline constexpr int64_t kMaxUnreportedLossMs = 60'000;
 inline constexpr int64_t kRestorePointSlackMs = 2000;
 
 // An outcome that harms an application, but that the second tier of the fault model allows (fault_model.h). Each one is
-// accepted only after a fault has destroyed the last copy of a batch, and only if the status has shown the loss or the risk.
+// accepted only after damage beyond the first tier, and only if the status has shown the loss or the risk.
 using Limit = std::string_view;
 // The records had no other copy, and the cluster has reported their loss.
 inline constexpr Limit kLastCopyDestroyed = "last-copy-destroyed";
@@ -43,6 +45,10 @@ inline constexpr Limit kLastCopyDestroyed = "last-copy-destroyed";
 inline constexpr Limit kUnflushedTail = "unflushed-tail";
 // The records follow a destroyed batch of their log, so they were set aside and reported.
 inline constexpr Limit kBehindDamage = "behind-damage";
+// The cluster no longer serves the records, but it has reported their loss and has kept a copy.
+inline constexpr Limit kOnlySetAside = "only-set-aside";
+// A producer has got OUT_OF_ORDER_SEQUENCE_NUMBER after a listed loss.
+inline constexpr Limit kSequenceErrorAfterLoss = "sequence-error-after-loss";
 // The outcome of a transaction was destroyed with the coordinator's log.
 inline constexpr Limit kOutcomeDestroyed = "outcome-destroyed";
 // All volumes were lost without a backup, so the tiered records are out of reach.

@@ -50,6 +50,7 @@ class PromiseCheckerTest : public testing::Test {
   void ReportLoss(int64_t at_ms) {
     h_.statuses.push_back({.at_ms = at_ms, .records_lost = true});
     h_.reported_losses.insert(orders_);
+    h_.first_tier_until_ms = 0;
   }
   // Returns the violated rules and the limits.
   std::string Verdict() const {
@@ -343,6 +344,38 @@ TEST_F(PromiseCheckerTest, OnlyAFaultMayPauseOrFailAClient) {
   EXPECT_EQ(Verdict(), "");
   h_.failures.push_back({"an error", 17'000});
   EXPECT_EQ(Verdict(), "A client has failed without a fault");
+}
+
+TEST_F(PromiseCheckerTest, APowerCutExcusesOneRequestTimeout) {
+  h_.waits.push_back({"a producer", 100'000, 135'000});
+  EXPECT_EQ(Verdict(), "A client has paused without a fault");
+  h_.timeouts_after_power_cuts_ms = {130'000, 160'000};
+  EXPECT_EQ(Verdict(), "");
+  h_.waits.back().until_ms = 165'000;
+  EXPECT_EQ(Verdict(), "A client has paused without a fault");
+}
+
+TEST_F(PromiseCheckerTest, ASequenceErrorNeedsAListedLoss) {
+  h_.destructions.push_back({.at_ms = 50'000, .first_offsets = {{orders_, 2}}});
+  h_.failures.push_back({"an error", 150'000, kafka::ErrorCode::kOutOfOrderSequenceNumber});
+  EXPECT_EQ(Verdict(), "A client has failed without a fault");
+  ReportLoss(60'000);
+  EXPECT_EQ(Verdict(), kSequenceErrorAfterLoss);
+}
+
+TEST_F(PromiseCheckerTest, OnlyTheSecondTierMaySetARecordAside) {
+  scan().records.pop_back();
+  ReportLoss(60'000);
+  EXPECT_EQ(Verdict(), kLost) << "the cluster has not kept a copy";
+  h_.kept_records = {sim::RecordId{1, 0}};
+  EXPECT_EQ(Verdict(), kOnlySetAside);
+  h_.first_tier_until_ms = 30'000;
+  EXPECT_EQ(Verdict(), kLost) << "the record was flushed before a power cut";
+}
+
+TEST_F(PromiseCheckerTest, TheFirstTierReportsNoLoss) {
+  h_.reported_losses.insert(orders_);
+  EXPECT_EQ(Verdict(), "A loss is reported in the first tier");
 }
 
 TEST_F(PromiseCheckerTest, TheStatusMustShowAnOutage) {

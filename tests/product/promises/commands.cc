@@ -110,6 +110,11 @@ class Observer {
   Status Await(const std::function<env::Task<Status>()>& attempt) {
     return Retry(world_, env_, kStepLimit, attempt);
   }
+  // A Cluster can look healthy before it has reported the loss from an earlier fault, which must then be acknowledged.
+  Tier TierOfRecovery() const {
+    const bool may_report = model_.weakest_tier() != Tier::kFirst || model_.looks_like_power_cut();
+    return std::max(model_.tier(), may_report ? Tier::kUnflushed : Tier::kFirst);
+  }
   void ObserveCluster();
   void ObserveTopic(const std::string& name);
   Copies FindCopies() const;
@@ -206,7 +211,8 @@ env::Task<void> Observer::ScanRepeatedly(std::string topic) {
       StatusOr<Scan> scan = co_await ScanPartition(&client, partition);
       if (scan.ok()) history_.scans.push_back(*std::move(scan));
       if (absl::IsDataLoss(scan.status()))
-        history_.failures.push_back({std::string(Message(scan.status())), NowMs()});
+        history_.failures.push_back(
+            {std::string(Message(scan.status())), NowMs(), kafka::ErrorCode::kCorruptMessage});
     }
   }
 }
@@ -292,6 +298,8 @@ void Observer::OnFault(const Fault& fault, bool done) {
   // The operator's own restarts must not affect any client, and neither must the faults of the standby.
   if (!has_target || running_.empty() || fault.kind == FaultKind::kRestartOperator || SparesSource(fault))
     return;
+  if (fault.kind == FaultKind::kCorruptFiles)
+    history_.first_corruption_ms = std::min(history_.first_corruption_ms, NowMs());
   if (done) history_.disturbances.push_back({NowMs(), kNever, SilencesOperator(fault)});
   if (done && EndangersVolumes(fault.kind) && fault.kind != FaultKind::kPowerCut) written_back_ms_ = 0;
   BucketDamage& bucket = administrator_.bucket_damage();
@@ -305,6 +313,7 @@ void Observer::OnFault(const Fault& fault, bool done) {
     return;
   }
   if (model_.tier() == Tier::kFirst) return;
+  history_.first_tier_until_ms = std::min(history_.first_tier_until_ms, written_back_ms_);
   Destruction destruction = Compare(copies_before_fault_, FindCopies());
   if (destruction.first_offsets.empty()) return;
   destruction.at_ms = NowMs();
@@ -425,12 +434,12 @@ Status Observer::ResumeApplications() {
 Status Observer::Recover() {
   world_.EndAll();
   const int64_t began_ms = NowMs();
-  DOHLE_RETURN_IF_ERROR(administrator_.Recover(model_.tier()));
+  DOHLE_RETURN_IF_ERROR(administrator_.Recover(TierOfRecovery()));
   // The status may not have shown the last fault yet. The checker limits that delay.
   const bool early = NowMs() - began_ms < kMaxUnreportedOutageMs;
   Status resumed = ResumeApplications();
   if (!resumed.ok() && early && !history_.statuses.empty() && !history_.statuses.back().claims_health) {
-    DOHLE_RETURN_IF_ERROR(administrator_.Recover(model_.tier()));
+    DOHLE_RETURN_IF_ERROR(administrator_.Recover(TierOfRecovery()));
     resumed = ResumeApplications();
   }
   DOHLE_RETURN_IF_ERROR(resumed);
@@ -457,7 +466,7 @@ Status Observer::Restore(const Step& step) {
     // The checks in the background may take hours. A verification covers the whole journal, but only the latest records.
     DOHLE_RETURN_IF_ERROR(script_.Run("try run dohle backup verify\n"));
     world_.RunFor(kDamageNoticed);
-    DOHLE_RETURN_IF_ERROR(administrator_.Recover(model_.tier()));
+    DOHLE_RETURN_IF_ERROR(administrator_.Recover(TierOfRecovery()));
     if (damage.has_hit_records()) earliest_ms = NowMs();
     if (!damage.has_hit_records()) DOHLE_RETURN_IF_ERROR(damage.KeepCompletePoints(restore_points_ms_));
   }
@@ -539,7 +548,7 @@ Status Observer::CheckFinalState() {
   for (const auto& [topic, application] : running_) application->StopProducers();
   world_.RunFor(history_.destructions.empty() ? kLagSettles : absl::Milliseconds(kMaxUnreportedLossMs));
   // An autoscaler may have begun another change by now.
-  DOHLE_RETURN_IF_ERROR(administrator_.Recover(model_.weakest_tier()));
+  DOHLE_RETURN_IF_ERROR(administrator_.Recover(std::max(model_.weakest_tier(), TierOfRecovery())));
   DOHLE_RETURN_IF_ERROR(administrator_.AcknowledgeLosses());
   for (const auto& [topic, application] : running_) {
     DOHLE_ASSIGN_OR_RETURN(const std::vector<Scan> scans, ReadSettled(topic));
@@ -583,6 +592,10 @@ Status Observer::Finish() {
   for (auto& [name, group] : history_.groups) {
     if (group.until_ms == kNever) group.until_ms = group.from_ms;  // The group has had no chance to catch up.
   }
+  for (const absl::Duration time : world_.timeouts_after_power_cuts())
+    history_.timeouts_after_power_cuts_ms.push_back(NowMs() - absl::ToInt64Milliseconds(world_.now() - time));
+  if (model_.weakest_tier() == Tier::kSecond) history_.first_tier_until_ms = 0;
+  history_.may_suspect_losses = model_.looks_like_power_cut();
   Judgement judgement = Judge(history_);
   std::set<std::string_view> occurred;
   for (const FaultRecord& record : world_.faults()) occurred.insert(NameOf(record.fault.kind));

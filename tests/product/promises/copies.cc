@@ -1,5 +1,7 @@
 #include "tests/product/promises/copies.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 #include <iterator>
@@ -81,6 +83,18 @@ void Copies::AddVolume(const std::map<std::string, std::string_view>& files) {
     for (const int64_t offset : offsets) batches.emplace(partition, offset);
     ranges.emplace(partition, std::pair(*offsets.begin(), *offsets.rbegin()));
   }
+}
+
+std::set<sim::RecordId> FindAllRecords(const std::map<std::string, std::string_view>& files) {
+  Copies copies;
+  for (const auto& [path, content] : files) {
+    if (path.find("/__") == std::string::npos &&
+        path.find(fmt::format("/{}", kDeadLetterPrefix)) == std::string::npos)
+      AddCopiesBehindDamage({}, content, &copies);
+  }
+  std::set<sim::RecordId> records;
+  for (const auto& [id, batch] : copies.behind_damage) records.insert(id);
+  return records;
 }
 
 Destruction Compare(const Copies& before, const Copies& after) {

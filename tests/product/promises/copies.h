@@ -30,6 +30,9 @@ struct Copies {
   std::map<sim::RecordId, std::pair<TopicPartition, int64_t>> behind_damage;
 };
 
+// Returns the records of the intact batches in the segments `files`, even if they lie behind damage or are set aside.
+std::set<sim::RecordId> FindAllRecords(const std::map<std::string, std::string_view>& files);
+
 // Returns what only `before` has. The caller sets the fields that describe the fault.
 Destruction Compare(const Copies& before, const Copies& after);
 

@@ -92,9 +92,26 @@ void FaultModel::Start() {
     recent_placements_.push_back(CurrentPlacement());
     if (recent_placements_.size() > kSecondsToNotice) recent_placements_.pop_front();
   });
+  const auto on_change = [this](const Object&, const Object& after) {
+    if (after == nullptr || k8s::FindString(*after, "kind") != "Pod") return;
+    const std::string node = k8s::FindString(*after, "spec.nodeName");
+    if (!node.empty()) OnPodScheduled(k8s::FindString(*after, "metadata.name"), node);
+  };
+  for (const Object& pod : world_.List("Pod")) on_change(nullptr, pod);
+  world_.OnChange(on_change);
   world_.operator_client().BeforeDelete([this](const k8s::Resource& resource, const k8s::ObjectName& name) {
     if (resource == k8s::kPods && IsPartOf(name.name, "main")) OnOperatorDeletesPod(name);
   });
+}
+
+void FaultModel::OnPodScheduled(const std::string& pod, const std::string& node) {
+  const std::string previous = std::exchange(nodes_[pod], node);
+  if (previous.empty() || previous == node || !IsPartOf(pod, "main")) return;
+  for (const std::shared_ptr<Volume>& volume : world_.volumes()) {
+    if (volume->destroyed || volume->claim != fmt::format("data-main-{}", NodeOfName(pod).value())) continue;
+    looks_like_power_cut_ |= !FilesOf(*volume->disk, "*/dohle-log-manifest").empty() &&
+                             FilesOf(*volume->disk, "*/.kafka_cleanshutdown").empty();
+  }
 }
 
 const Placement& FaultModel::CurrentPlacement() {

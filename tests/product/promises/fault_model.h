@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -65,6 +66,9 @@ class FaultModel {
   Tier tier() const { return TierOf(damages_); }
   // Returns the weakest tier that the scenario has had so far.
   Tier weakest_tier() const { return weakest_tier_; }
+  // Returns true if the volume of a crashed broker has moved to another Node. It is intact, but the broker finds the same
+  // evidence as after a power cut, so the Cluster may report a possible loss.
+  bool looks_like_power_cut() const { return looks_like_power_cut_; }
 
  private:
   struct Stop {
@@ -76,6 +80,7 @@ class FaultModel {
   const Placement& CurrentPlacement();
   std::optional<Damage> DamageOf(const Fault& fault);
   void OnOperatorDeletesPod(const k8s::ObjectName& name);
+  void OnPodScheduled(const std::string& pod, const std::string& node);
 
   World& world_;
   bool started_ = false;
@@ -85,6 +90,8 @@ class FaultModel {
   std::optional<Damage> pending_;
   std::vector<Damage> damages_;
   Tier weakest_tier_ = Tier::kFirst;
+  std::map<std::string, std::string> nodes_;  // The last Node of each Pod.
+  bool looks_like_power_cut_ = false;
 };
 
 }  // namespace dohle::product::promises

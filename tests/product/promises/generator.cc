@@ -522,8 +522,7 @@ bool Generator::DrawUncommonFault() {
     case 5:
     case 6: {
       if (second_volume_gib_ == 0) return false;
-      const std::string claim =
-          fmt::format("{}-main-{}", metadata_is_replicated ? OneOf({"data", "more"}) : "more", pod.back());
+      const std::string claim = fmt::format("{}-main-{}", OneOf({"data", "more"}), pod.back());
       Line("try " + OneOf({"empty-disk " + claim, "delete-claim " + claim, "fail-disk " + claim + lasting,
                            "full-disk " + claim + lasting}));
       return Count("fault-of-one-volume");

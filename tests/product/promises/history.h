@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/kafka/error_code.h"
 #include "tests/sim/transactions/history.h"
 
 namespace dohle::product::promises {
@@ -128,6 +129,7 @@ struct Wait {
 struct Failure {
   std::string what;
   int64_t at_ms = 0;
+  kafka::ErrorCode error = kafka::ErrorCode::kNone;  // It is set only if the checker needs it.
 };
 
 // The period from a fault until the administrator found the Cluster healthy again.
@@ -203,6 +205,15 @@ struct History {
   std::vector<StatusSample> statuses;  // They are in chronological order.
   std::vector<Destruction> destructions;
   std::set<TopicPartition> reported_losses;  // The partitions that the cluster's list of losses has named.
+  // The records that some volume still had when the administrator acknowledged a loss, even if they were set aside.
+  std::set<sim::RecordId> kept_records;
+  // The records that were acknowledged before this time are in the first tier of the fault model.
+  int64_t first_tier_until_ms = kNever;
+  // True if the cluster may report a possible loss even in the first tier. See FaultModel::looks_like_power_cut().
+  bool may_suspect_losses = false;
+  int64_t first_corruption_ms = kNever;  // The time at which a fault has first corrupted a file.
+  // The times at which a request has timed out on a connection that a power cut had silently ended.
+  std::vector<int64_t> timeouts_after_power_cuts_ms;
   // The times at which the administrator replaced a Cluster that had lost all volumes and had no restore point.
   std::vector<int64_t> fresh_starts_ms;
   std::vector<LagReading> lags;

@@ -147,7 +147,8 @@ void KeyOrderChecker::CheckNamedGroup(const std::string& name, const Group& grou
 bool KeyOrderChecker::IsCalm(int64_t from_ms, int64_t until_ms) const {
   bool busy = false;
   for (const StatusSample& status : h_.statuses) {
-    if (status.at_ms <= from_ms) busy = false;
+    // A client may still be waiting to reconnect when the last restart has ended.
+    if (status.at_ms <= from_ms - 1000) busy = false;
     // The status is sampled once in a second.
     if (status.at_ms <= until_ms + 1000) busy |= status.busy;
   }
@@ -155,8 +156,8 @@ bool KeyOrderChecker::IsCalm(int64_t from_ms, int64_t until_ms) const {
 }
 
 void KeyOrderChecker::CheckPauses() const {
-  // The values are the times at which a producer got its first acknowledgement from a partition.
-  std::map<std::pair<std::string_view, int32_t>, int64_t> opened_ms;
+  // The values are the times at which a producer got its first and its last acknowledgement from a partition.
+  std::map<std::pair<std::string_view, int32_t>, int64_t> opened_ms, last_ms;
   std::vector<const KeyedRecord*> of_frozen;
   for (const KeyedRecord& record : records_) {
     if (record.send->kind == ProducerKind::kFrozen) of_frozen.push_back(&record);
@@ -179,7 +180,12 @@ void KeyOrderChecker::CheckPauses() const {
       if (parent.topic == record.written->partition.topic && of_frozen[i]->partition() < record.partition())
         from_ms = std::max(from_ms, accepted_ms);
     }
-    if (until_ms - from_ms <= limit_ms || !IsCalm(send.queued_ms, until_ms)) continue;
+    // A frozen producer meets the effects of a fault only with its next record for that partition.
+    const int64_t previous_ms = std::exchange(last_ms[{send.producer, record.partition()}], until_ms);
+    const int64_t calm_from_ms = send.kind == ProducerKind::kFrozen ? previous_ms : send.queued_ms;
+    if (until_ms - from_ms <= limit_ms || !IsCalm(send.queued_ms, until_ms) ||
+        context_.is_disturbed(calm_from_ms, until_ms))
+      continue;
     context_.violate("A key has paused for too long",
                      fmt::format("{} waited from {:.1f}s to {:.1f}s for {}", send.producer,
                                  Seconds(send.queued_ms), Seconds(until_ms), context_.describe(send.id)));

@@ -129,7 +129,7 @@ env::Task<void> KeyedProducer::Drain(int32_t index) {
     lane.producer.producer_id = kNoProducerId;
     // This is the error that the guide announces for a producer that has missed the growth.
     if (!refuses_late_records_ || kind_ != ProducerKind::kFrozen || error != kafka::ErrorCode::kInvalidRecord)
-      journal_.Fail(fmt::format("a send of {} failed with {}", where, kafka::Name(error)));
+      journal_.Fail(fmt::format("a send of {} failed with {}", where, kafka::Name(error)), error);
   }
   lane.draining = false;
 }
@@ -163,9 +163,9 @@ env::Task<void> KeyedProducer::Transact() {
     journal_.EndWait(wait);
     if (!succeeded) {
       outdated_ = true;
-      journal_.Fail(
-          fmt::format("a transaction of {} failed with {}", client_.id(),
-                      kafka::Name(error != kafka::ErrorCode::kNone ? error : producer.last_error())));
+      const kafka::ErrorCode cause = error != kafka::ErrorCode::kNone ? error : producer.last_error();
+      journal_.Fail(fmt::format("a transaction of {} failed with {}", client_.id(), kafka::Name(cause)),
+                    cause);
     }
     co_await env::Sleep(absl::Milliseconds(random_.Between(100, 1000)));
   }

@@ -379,6 +379,7 @@ void LinkChecker::CheckMovedOffsets() {
 void LinkChecker::CheckOwnRecords() {
   History own = h_.standby;
   own.is_standby = true;
+  own.may_suspect_losses = true;  // The fault model follows only the source.
   own.began_ms = source_.began_ms;
   own.writes = source_.writes;
   own.producers_moved_ms = source_.producers_moved_ms;

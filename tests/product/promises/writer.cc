@@ -43,8 +43,9 @@ void Journal::EndWait(Wait* wait) {
   if (open_waits_.erase(wait) > 0) wait->until_ms = clock_.WallTimeMs();
 }
 
-void Journal::Fail(std::string what) {
-  if (!killed_) history_.failures.push_back({std::move(what), clock_.WallTimeMs()});
+void Journal::Fail(std::string what, kafka::ErrorCode error) {
+  if (killed_) return;
+  history_.failures.push_back({std::move(what), clock_.WallTimeMs(), error});
 }
 
 void Journal::Kill() {

@@ -27,7 +27,7 @@ class Journal {
   // Returns null after Kill(). EndWait() accepts that.
   Wait* BeginWait(std::string what);
   void EndWait(Wait* wait);
-  void Fail(std::string what);
+  void Fail(std::string what, kafka::ErrorCode error = kafka::ErrorCode::kNone);
   // Ends all waits.
   void Kill();
 
