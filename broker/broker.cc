@@ -314,11 +314,9 @@ void Broker::Parts::MakeComponents() {
                                  control->isr_updates, data->losses(), data->repairer()},
         cluster_id);
   }
-  const bool has_backup = archive_plane != nullptr && config().dohle_backup_enable;
   loss_plane = std::make_unique<LossPlane>(
-      security.controller_env(),
-      LossPlane::Components{config(), *metadata_log, control->controller.runner(), data->losses(),
-                            private_services, has_backup ? &archive_plane->store() : nullptr});
+      security.controller_env(), LossPlane::Components{config(), *metadata_log, control->controller.runner(),
+                                                       data->losses(), private_services});
 
   const metadata::MetadataCache& cache = metadata_log->cache();
   shares =

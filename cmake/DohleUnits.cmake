@@ -29,7 +29,7 @@ dohle_unit(json json "operator/k8s/(json|object|object_filter)")
 dohle_unit(administration broker_unoptimised
   "broker_(admin_handlers|authentication|client_metrics|dynamic_config)"
   "broker_link(_control|_offsets)?"
-  "broker_archive_(history|loss_points|refill|restore|restore_control)"
+  "broker_archive_(history|refill|restore|restore_control)"
   "broker/archive/journal/(garbage_collector|journal_reader|object_checker|takeover|window|window_keeper)"
   "broker/controller/(acls|client_quotas|create_topics|delegation_tokens|delete_topics|features|key_growth)"
   "broker/controller/(restart_permits|scram_credentials|user_registry_rules)"

@@ -9,6 +9,7 @@
 #include "broker/controller/unclean_recovery.h"
 #include "broker/metadata/doubtful_producers.h"
 #include "broker/metadata/losses.h"
+#include "broker/metadata/recovered_image.h"
 #include "broker/metadata/user_registry_record.h"
 #include "lib/base/log.h"
 #include "lib/kafka/internal_topics.h"
@@ -69,26 +70,42 @@ bool FlushesEveryRecord(const MetadataImage& image, const TopicImage& topic) {
   return entry != config.end() && entry->second == "1";
 }
 
+// The survivor of a recovery of the quorum may have missed that it had left the ISR.
+bool ProvesCompleteness(const LeaderlessLog& log) {
+  const LeaderEpoch last_written(std::max(log.last_batch_epoch, 0));
+  return log.was_in_sync && !log.lost_power &&
+         !metadata::SpansRecovery(last_written, LeaderEpoch(log.current_leader_epoch));
+}
+
+// Returns true if `elected` may have won only because the epoch of its last batch is damaged, which no checksum would
+// reveal. `other` has then committed records at those offsets.
+bool MayOutvoteWrongly(const LeaderlessLog* elected, const LeaderlessLog* other) {
+  return elected != nullptr && other != nullptr && !elected->was_in_sync && elected->lone_batch_offset >= 0 &&
+         other->last_batch_epoch < elected->last_batch_epoch &&
+         other->log_end_offset > elected->lone_batch_offset;
+}
+
 // Returns why the election of `leader` may lose committed records, or nothing if it cannot.
 std::optional<LossCause> CauseOfLoss(const DecisionContext& context, const PartitionView& partition,
                                      NodeId leader) {
   const PartitionRegistration& state = partition.state;
-  if (state.leader != kNoNode) return LossCause::kUncleanElection;
+  if (state.leader != kNoNode) return LossCause::kIncompleteLeader;
   const LogComparison logs = CompareLogs(context, partition);
-  if (!logs.awaited.empty() || !Contains(logs.best, leader)) return LossCause::kUncleanElection;
-  // The leader has the best remaining log. It lacks records only if all replicas that had them were lost.
+  if (!logs.awaited.empty() || !Contains(logs.best, leader)) return LossCause::kIncompleteLeader;
+  // The leader has the best remaining log. It lacks records only if all replicas that had them were damaged.
   const Replicas& last_complete = state.isr.empty() ? state.last_known_elr : state.isr;
-  int32_t emptied = 0, given_up = 0, lost_power = 0, unflushed = 0;
+  int32_t incomplete = 0, lost_power = 0, unflushed = 0;
   bool may_be_complete = false;
   for (const NodeId id : state.replicas) {
     const metadata::BrokerRegistration* broker = context.image.cluster.Broker(id);
     const LeaderlessLog* log = ReportedLog(context, partition, id);
-    if (log != nullptr && log->emptied) {
-      ++emptied;
-    } else if (log == nullptr ? broker == nullptr || !context.log_reports.CannotReport(*broker)
-                              : log->log_end_offset < 0) {
-      ++given_up;
-    } else if (log == nullptr ? Contains(last_complete, id) : log->was_in_sync && !log->lost_power) {
+    if (log == nullptr ? broker == nullptr || !context.log_reports.CannotReport(*broker)
+                       : log->incomplete || log->log_end_offset < 0) {
+      ++incomplete;
+      // A power failure explains a torn log, and has then taken only its newest records.
+      may_be_complete = may_be_complete || (log != nullptr && log->lost_power);
+    } else if (log == nullptr ? Contains(last_complete, id) : ProvesCompleteness(*log)) {
+      if (MayOutvoteWrongly(ReportedLog(context, partition, leader), log)) return LossCause::kUnconfirmed;
       return std::nullopt;
     } else if (log != nullptr) {
       // After a power failure or a recovery of the quorum, a broker cannot know whether its replica is complete.
@@ -98,12 +115,12 @@ std::optional<LossCause> CauseOfLoss(const DecisionContext& context, const Parti
     }
   }
   // A power failure counts even for a log that looks idle, because unflushed records can vanish without a trace.
-  if (emptied + given_up == 0 && FlushesEveryRecord(context.image, partition.topic)) lost_power = unflushed;
+  if (incomplete == 0 && FlushesEveryRecord(context.image, partition.topic)) lost_power = unflushed;
   // Each committed record was on at least min.insync.replicas replicas. Without eligible leader replicas, that holds
   // only for records with acks=all, which are those that the guarantee covers.
-  if (emptied + given_up + lost_power < EffectiveMinIsr(partition)) return std::nullopt;
-  if (may_be_complete || emptied + given_up < EffectiveMinIsr(partition)) return LossCause::kUnconfirmed;
-  return given_up > 0 ? LossCause::kUncleanElection : LossCause::kDisksLost;
+  if (incomplete + lost_power < EffectiveMinIsr(partition)) return std::nullopt;
+  if (may_be_complete || incomplete < EffectiveMinIsr(partition)) return LossCause::kUnconfirmed;
+  return LossCause::kIncompleteLeader;
 }
 
 // Adds `count` to the entry that counts the losses without room. The entry gets a new id, so that an acknowledgement
@@ -136,7 +153,6 @@ void AppendLosses(const DecisionContext& context, std::vector<Loss> losses, Reco
   std::ranges::stable_sort(removable, std::greater<>(), &Loss::acknowledged_ms);
   for (Loss& loss : losses) {
     if (loss.cause == LossCause::kNotListed || kafka::HasDisposableRecords(loss.topic)) continue;
-    loss.restore_point.reset();
     loss.count = 1;
     loss.acknowledged_ms = 0;
     if (loss.time_ms <= 0) loss.time_ms = context.wall_ms;
@@ -147,7 +163,6 @@ void AppendLosses(const DecisionContext& context, std::vector<Loss> losses, Reco
         continue;
       Loss narrowed = *earlier;
       narrowed.first_offset = loss.first_offset;
-      narrowed.restore_point.reset();
       records->push_back(StoredLossChange(id, FormatLoss(narrowed)));
       continue;
     }
@@ -220,20 +235,6 @@ ApiError AcknowledgeLoss(const DecisionContext& context, const std::string& id, 
   loss.acknowledged_ms = std::max<int64_t>(context.wall_ms, 1);
   records->push_back(LossChange(id, FormatLoss(loss)));
   return ApiError();
-}
-
-RecordList RestorePointRecords(const MetadataImage& image,
-                               const std::map<std::string, Loss::RestorePoint>& points) {
-  RecordList records;
-  for (const auto& [id, text] : metadata::LossEntries(image)) {
-    const auto point = points.find(id);
-    if (point == points.end()) continue;
-    Loss loss = kafka::ParseLoss(text);
-    if (loss.restore_point) continue;
-    loss.restore_point = point->second;
-    records.push_back(StoredLossChange(id, FormatLoss(loss)));
-  }
-  return records;
 }
 
 }  // namespace dohle::controller

@@ -5,7 +5,6 @@
 // acknowledgement, and a repeated report raises no second alarm.
 #pragma once
 
-#include <map>
 #include <string>
 #include <vector>
 
@@ -35,10 +34,5 @@ void AppendDoubtsOfElections(const MetadataImage& image, const RecordList& decid
 // Appends the record that acknowledges the loss `id`, unless it is acknowledged already. The record is not yet in its
 // stored form. Returns INVALID_CONFIG if there is no such loss.
 ApiError AcknowledgeLoss(const DecisionContext& context, const std::string& id, RecordList* records);
-
-// Returns the records that add `points` to the losses with these ids, except to those that no longer exist
-// or already have a point.
-RecordList RestorePointRecords(const MetadataImage& image,
-                               const std::map<std::string, kafka::Loss::RestorePoint>& points);
 
 }  // namespace dohle::controller

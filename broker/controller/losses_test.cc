@@ -27,11 +27,11 @@ class LossesTest : public ::testing::TestWithParam<bool> {
       Commit(records);
     }
   }
-  void Report(int broker, int64_t end, bool emptied = false, bool was_in_sync = false,
+  void Report(int broker, int64_t end, bool incomplete = false, bool was_in_sync = false,
               bool lost_power = false, bool flushed = false) {
     LeaderlessLog log{topic_id,         0, cluster.Partition("orders").leader_epoch.value(),
                       end > 0 ? 0 : -1, 0, end};
-    log.emptied = emptied;
+    log.incomplete = incomplete;
     log.was_in_sync = was_in_sync;
     log.lost_power = lost_power;
     log.flushed = flushed;
@@ -55,7 +55,7 @@ class LossesTest : public ::testing::TestWithParam<bool> {
   }
   std::vector<kafka::Loss> Stored() { return metadata::LossesIn(cluster.image()); }
   void Add(int32_t first, int32_t count, int64_t first_offset = 0,
-           kafka::LossCause cause = kafka::LossCause::kDisksLost) {
+           kafka::LossCause cause = kafka::LossCause::kIncompleteLeader) {
     std::vector<kafka::Loss> losses;
     for (int32_t i = first; i < first + count; ++i)
       losses.push_back({"orders", topic_id, i, cause, first_offset});
@@ -89,14 +89,14 @@ TEST_P(LossesTest, AnUncleanElectionOrALossOfTheTransactionLogPutsTheExistingPro
   allocate(1000);
   CrashAll();
   EXPECT_EQ(end(), ProducerId(0));
-  Report(1, 10, /*emptied=*/false, /*was_in_sync=*/true);
+  Report(1, 10, /*incomplete=*/false, /*was_in_sync=*/true);
   Commit(ElectForLeaderless(cluster.Context()).records);
   EXPECT_TRUE(Stored().empty());
   allocate(2000);
   EXPECT_EQ(end(), ProducerId(1000));
 
   RecordList records;
-  AppendLosses(cluster.Context(), {{"__transaction_state", topic_id, 0, kafka::LossCause::kCorruptBatch}},
+  AppendLosses(cluster.Context(), {{"__transaction_state", topic_id, 0, kafka::LossCause::kNoIntactCopy}},
                &records);
   cluster.Replay(records);
   EXPECT_EQ(end(), ProducerId(2000));
@@ -111,7 +111,7 @@ TEST_P(LossesTest, ACrashOfAllReplicasIsNoLoss) {
 TEST_P(LossesTest, APowerFailureOfAllReplicasMayBeALoss) {
   CrashAll();
   for (const int broker : {1, 2, 3})
-    Report(broker, 10, /*emptied=*/false, /*was_in_sync=*/true, /*lost_power=*/true);
+    Report(broker, 10, /*incomplete=*/false, /*was_in_sync=*/true, /*lost_power=*/true);
   EXPECT_EQ(Elect(), "unconfirmed from 10 on");
 }
 
@@ -119,36 +119,36 @@ TEST_P(LossesTest, APowerFailureIsNoLossIfEveryRecordIsFlushed) {
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "orders", "flush.messages", "1");
   CrashAll();
   for (const int broker : {1, 2, 3})
-    Report(broker, 10, /*emptied=*/false, /*was_in_sync=*/true, /*lost_power=*/true, /*flushed=*/true);
+    Report(broker, 10, /*incomplete=*/false, /*was_in_sync=*/true, /*lost_power=*/true, /*flushed=*/true);
   EXPECT_EQ(Elect(), "");
 }
 
 TEST_P(LossesTest, APowerFailureIsNoLossIfAReplicaThatWasInSyncHasOnlyCrashed) {
   CrashAll();
   for (const int broker : {1, 2, 3})
-    Report(broker, 10, /*emptied=*/false, /*was_in_sync=*/true, /*lost_power=*/broker != 3);
+    Report(broker, 10, /*incomplete=*/false, /*was_in_sync=*/true, /*lost_power=*/broker != 3);
   EXPECT_EQ(Elect(), "");
 }
 
 TEST_P(LossesTest, ReplacedDisksAreNoLossIfAReplicaThatWasInSyncHasSurvived) {
   CrashAll();
-  Report(1, 0, /*emptied=*/true);
-  Report(2, 0, /*emptied=*/true);
-  Report(3, 10, /*emptied=*/false, /*was_in_sync=*/true);
+  Report(1, 0, /*incomplete=*/true);
+  Report(2, 0, /*incomplete=*/true);
+  Report(3, 10, /*incomplete=*/false, /*was_in_sync=*/true);
   EXPECT_EQ(Elect(), "");
 }
 
 TEST_P(LossesTest, ReplacedDisksMayBeALossIfTheLastLeaderCannotConfirmItsLog) {
   CrashAll();
   Report(1, 10);
-  for (const int broker : {2, 3}) Report(broker, 0, /*emptied=*/true);
+  for (const int broker : {2, 3}) Report(broker, 0, /*incomplete=*/true);
   EXPECT_EQ(Elect(), "unconfirmed from 10 on");
 }
 
 TEST_P(LossesTest, FewerReplacedDisksThanMinInSyncReplicasAreNoLoss) {
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "orders", "min.insync.replicas", "2");
   CrashAll();
-  Report(1, 0, /*emptied=*/true);
+  Report(1, 0, /*incomplete=*/true);
   Report(2, 10);
   Report(3, 10);
   EXPECT_EQ(Elect(), "");
@@ -156,28 +156,39 @@ TEST_P(LossesTest, FewerReplacedDisksThanMinInSyncReplicasAreNoLoss) {
 
 TEST_P(LossesTest, ALossBeginsAtTheEndOfAnOutdatedSurvivor) {
   CrashAll();
-  Report(1, 0, /*emptied=*/true);
+  Report(1, 0, /*incomplete=*/true);
   Report(2, 10);
   Report(3, 5);
-  EXPECT_EQ(Elect(), "disks-lost from 10 on");
+  EXPECT_EQ(Elect(), "incomplete-leader from 10 on");
 }
 
 TEST_P(LossesTest, ReplicasThatAllCameBackEmptyAreALoss) {
   CrashAll();
-  for (const int broker : {1, 2, 3}) Report(broker, 0, /*emptied=*/true);
-  EXPECT_EQ(Elect(), "disks-lost from 0 on");
+  for (const int broker : {1, 2, 3}) Report(broker, 0, /*incomplete=*/true);
+  EXPECT_EQ(Elect(), "incomplete-leader from 0 on");
+}
+
+TEST_P(LossesTest, AnOutdatedReplicaThatWinsWithTheEpochOfOneBatchMayBeALoss) {
+  CrashAll();
+  Report(1, 10, /*incomplete=*/false, /*was_in_sync=*/true);
+  Report(2, 10, /*incomplete=*/false, /*was_in_sync=*/true);
+  LeaderlessLog damaged{topic_id, 0, cluster.Partition("orders").leader_epoch.value(), 1, 0, 5};
+  damaged.lone_batch_offset = 4;
+  damaged.previous_epoch = 0;
+  cluster.ReportLogs(3, std::vector{damaged});
+  EXPECT_EQ(Elect(), "unconfirmed from 5 on");
 }
 
 TEST_P(LossesTest, AnElectionWithoutAllLogsIsALoss) {
   CrashAll();
   Report(2, 10);
-  EXPECT_EQ(Elect(/*unclean=*/true), "unclean-election from 10 on");
+  EXPECT_EQ(Elect(/*unclean=*/true), "incomplete-leader from 10 on");
 }
 
 TEST_P(LossesTest, AnUncleanElectionThatReplacesALeaderAtOnceHasUnknownOffsets) {
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "orders", "unclean.leader.election.enable", "true");
   CrashAll();
-  EXPECT_EQ(Elect(), "unclean-election unknown");
+  EXPECT_EQ(Elect(), "incomplete-leader unknown");
 }
 
 TEST_P(LossesTest, AClientCanOnlyAcknowledge) {
@@ -200,7 +211,7 @@ TEST_P(LossesTest, AClientCanOnlyAcknowledge) {
 TEST_P(LossesTest, UnconfirmedLossesLeaveRoomForOthers) {
   Add(0, kafka::kMaxLosses, 0, kafka::LossCause::kUnconfirmed);
   Add(0, kafka::kMaxLosses / 2);
-  EXPECT_EQ(std::ranges::count(Stored(), kafka::LossCause::kDisksLost, &kafka::Loss::cause),
+  EXPECT_EQ(std::ranges::count(Stored(), kafka::LossCause::kIncompleteLeader, &kafka::Loss::cause),
             kafka::kMaxLosses / 2);
   EXPECT_EQ(std::ranges::count(Stored(), kafka::LossCause::kNotListed, &kafka::Loss::cause), 1);
 }
@@ -218,7 +229,7 @@ TEST_P(LossesTest, AFullListGivesUpOnlyAcknowledgedLossesAndCountsTheRest) {
 
 TEST_P(LossesTest, ApacheKafkaSeesTheSettingsOfABroker) {
   RecordList records;
-  AppendLosses(cluster.Context(), {{"orders", topic_id, 0, kafka::LossCause::kDiverged}}, &records);
+  AppendLosses(cluster.Context(), {{"orders", topic_id, 0, kafka::LossCause::kIncompleteLeader}}, &records);
   const auto& record = std::get<kafka::ConfigRecord>(records.at(0).record);
   EXPECT_EQ(record.resource_type, 4);
   EXPECT_EQ(record.resource_name.view(), "-100");

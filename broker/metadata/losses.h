@@ -1,6 +1,7 @@
 // Reads the losses that an image holds (see lib/kafka/loss.h). The functions are pure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,14 @@ inline bool HasNoCompleteReplica(const PartitionRegistration& partition) {
 // Maps the id of each loss to its formatted entry. The reference is valid as long as `image` exists.
 inline const ConfigMap& LossEntries(const MetadataImage& image) {
   return image.configs.Find(ConfigResourceType::kUserRegistry, kafka::kLossesResourceName);
+}
+
+// Returns the stored form of `loss`, or nothing if the metadata does not list it.
+inline std::optional<kafka::Loss> FindLoss(const MetadataImage& image, const kafka::Loss& loss) {
+  const ConfigMap& entries = LossEntries(image);
+  const auto entry = entries.find(kafka::LossIdOf(loss));
+  if (entry == entries.end()) return std::nullopt;
+  return kafka::ParseLoss(entry->second, entry->first);
 }
 
 // Returns all losses, including the acknowledged ones.

@@ -15,7 +15,7 @@ dohle_library(broker_replica
        repair/log_scrubber.cc repair/log_verification.cc repair/peer_reader.cc repair/replica_repairer.cc
        repair/peer_survey.cc
        tiered/local_copies.cc tiered/starting_state.cc tiered/tiered_log.cc
-  DEPS broker_metadata broker_storage kafka_client link_messages env)
+  DEPS broker_metadata broker_storage broker_storage_set_aside kafka_client link_messages env)
 
 dohle_test(broker_replica_test
   SRCS closing_logs_test.cc log_compactor_test.cc log_directories_test.cc log_maintenance_test.cc
@@ -38,9 +38,9 @@ dohle_test(broker_replica_test
   DEPS broker_replica broker_storage_set_aside env_posix env_sim)
 
 dohle_library(broker_replica_loss PROFILE broker_compact
-  SRCS loss/flushed_topics.cc loss/loss_watcher.cc loss/suspicion.cc
+  SRCS loss/findings.cc loss/flushed_topics.cc loss/loss_watcher.cc
   DEPS broker_replica broker_storage_set_aside)
 
 dohle_test(broker_replica_loss_test
-  SRCS loss/loss_watcher_test.cc loss/suspicion_test.cc
+  SRCS loss/findings_test.cc loss/loss_watcher_test.cc
   DEPS broker_replica_loss env_posix)

@@ -13,6 +13,18 @@
 namespace dohle::replica {
 namespace {
 
+// The name of a renamed partition directory shortens a long name of a topic.
+const metadata::TopicImage* FindTopicByDirectoryName(const metadata::MetadataImage& image,
+                                                     const std::string& name) {
+  constexpr size_t kMinShortenedBytes = 200;
+  const metadata::TopicImage* found = image.topics.Find(name);
+  if (found != nullptr || name.size() < kMinShortenedBytes) return found;
+  for (const auto& [id, topic] : image.topics.by_id) {
+    if (topic.name.starts_with(name)) return &topic;
+  }
+  return nullptr;
+}
+
 // Returns the partition of the directory `path`, or nothing if that partition no longer exists. Blocks.
 std::optional<TopicIdPartition> Identify(env::FileSystem& file_system, const metadata::MetadataImage& image,
                                          const std::string& path) {
@@ -41,36 +53,52 @@ bool MayLackRecords(const metadata::MetadataImage& image, const TopicIdPartition
                               &kafka::Loss::acknowledged);
 }
 
-// Returns true if the set-aside directory `path` may hold the log of a former replica. KeepDeletedLog() gives such a log
-// the file kSettledFile, so it is recognised even if it has lost its topic id. Blocks.
-bool MayBeFormerLog(env::FileSystem& file_system, const std::string& path) {
-  return file_system.Exists(env::JoinPath(path, storage::kPartitionMetadataFile)) ||
-         file_system.Exists(env::JoinPath(path, storage::kSettledFile));
-}
-
-// A directory that cannot be listed counts as one copy. Blocks.
-int32_t CountSetAsideLastCopies(env::FileSystem& file_system, const metadata::MetadataImage& image,
-                                const std::string& log_directory) {
-  const auto entries = file_system.List(log_directory);
-  if (!entries.ok()) return 1;
-  return static_cast<int32_t>(std::ranges::count_if(*entries, [&](const env::DirectoryEntry& entry) {
-    const std::string path = env::JoinPath(log_directory, entry.name);
-    return path.ends_with("-stray") && MayBeFormerLog(file_system, path) &&
-           MayBeLastCopy(file_system, image, path);
-  }));
-}
-
 }  // namespace
 
-const metadata::TopicImage* FindTopicByDirectoryName(const metadata::MetadataImage& image,
-                                                     const std::string& name) {
-  constexpr size_t kMinShortenedBytes = 200;
-  const metadata::TopicImage* found = image.topics.Find(name);
-  if (found != nullptr || name.size() < kMinShortenedBytes) return found;
-  for (const auto& [id, topic] : image.topics.by_id) {
-    if (topic.name.starts_with(name)) return &topic;
+const metadata::TopicImage* FindTopicOf(const metadata::MetadataImage& image,
+                                        const storage::StrayDirectory& directory) {
+  return directory.topic_id.is_zero() ? FindTopicByDirectoryName(image, directory.partition.topic)
+                                      : image.topics.Find(directory.topic_id);
+}
+
+std::optional<kafka::Loss> LossOfSetAside(const metadata::MetadataImage& image, NodeId broker,
+                                          const storage::StrayDirectory& directory) {
+  using enum storage::SetAsideDescriptor::Origin;
+  const storage::SetAsideDescriptor& descriptor = directory.descriptor.value();
+  const metadata::TopicImage* topic = FindTopicOf(image, directory);
+  kafka::Loss loss{.topic = topic == nullptr ? directory.partition.topic : topic->name,
+                   .topic_id = topic == nullptr ? directory.topic_id : topic->id,
+                   .partition = directory.partition.partition.value(),
+                   .cause = kafka::LossCause::kSetAside,
+                   .first_offset = descriptor.first_offset.value(),
+                   .end_offset = descriptor.end_offset.value(),
+                   .broker = broker.value(),
+                   .set_aside = directory.path,
+                   .time_ms = directory.time_ms};
+  const bool was_deleted = topic == nullptr && descriptor.origin != kUnknownLog;
+  if (was_deleted || kafka::HasDisposableRecords(loss.topic)) return std::nullopt;
+  const auto may_have_records_of = [&](const kafka::Loss& other) {
+    return !other.acknowledged() && (loss.end_offset < 0 || other.first_offset < loss.end_offset);
+  };
+  switch (descriptor.origin) {
+    case kDiverged:
+      loss.cause = kafka::LossCause::kIncompleteLeader;
+      loss.leader_epoch = descriptor.last_epoch.value();
+      return loss;
+    case kCorrupt:
+      loss.cause = kafka::LossCause::kNoIntactCopy;
+      return loss;
+    case kUnknownLog:
+      loss.cause = kafka::LossCause::kStrayLog;
+      return loss;
+    case kUnusableObject:
+      return loss;
+    case kPrecaution:
+    case kCutOff:
+      break;
   }
-  return nullptr;
+  const auto listed = metadata::LossesOf(image, loss.topic_id, directory.partition.partition);
+  return std::ranges::any_of(listed, may_have_records_of) ? std::optional(loss) : std::nullopt;
 }
 
 bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& image,
@@ -80,8 +108,7 @@ bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& 
 }
 
 bool MayRemoveSetAside(const SetAsideFacts& facts) {
-  if (!facts.age_ms || !facts.settled || facts.may_be_last_copy || facts.metadata_may_be_outdated)
-    return false;
+  if (!facts.age_ms || facts.may_be_last_copy || facts.metadata_may_be_outdated) return false;
   if (*facts.age_ms >= storage::kSetAsideRetentionMs) return true;
   return facts.space_is_low && facts.topic_retention_ms >= 0 && *facts.age_ms >= facts.topic_retention_ms;
 }
@@ -128,16 +155,19 @@ env::Task<void> LogDisposal::RemoveDue(env::MonotonicTime now) {
   if (!due.empty()) co_await OnIoThread(env_.blocking_pool, remove);
 }
 
-SetAsideFacts LogDisposal::Examine(const std::string& path, bool space_is_low, int64_t now_ms) const {
-  env::FileSystem& files = env_.file_system;
-  SetAsideFacts facts{.settled = files.Exists(env::JoinPath(path, storage::kSettledFile)),
-                      .metadata_may_be_outdated = MetadataMayBeOutdated(),
-                      .space_is_low = space_is_low};
-  const StatusOr<int64_t> marked_ms = files.ModifiedTimeMs(env::JoinPath(path, storage::kSetAsideFile));
-  if (marked_ms.ok()) facts.age_ms = now_ms - *marked_ms;
+SetAsideFacts LogDisposal::Examine(const storage::StrayDirectory& directory, bool space_is_low,
+                                   int64_t now_ms) const {
+  SetAsideFacts facts{.metadata_may_be_outdated = MetadataMayBeOutdated(), .space_is_low = space_is_low};
   const metadata::ImagePtr image = image_.load();
-  const std::optional<TopicIdPartition> key = Identify(files, *image, path);
+  const std::optional<TopicIdPartition> key = Identify(env_.file_system, *image, directory.path);
   facts.may_be_last_copy = key && MayLackRecords(*image, *key);
+  if (directory.descriptor) {
+    facts.age_ms = now_ms - directory.time_ms;
+    if (const std::optional<kafka::Loss> loss = LossOfSetAside(*image, node_id_, directory)) {
+      const std::optional<kafka::Loss> listed = metadata::FindLoss(*image, *loss);
+      if (!listed || !listed->acknowledged()) facts.may_be_last_copy = true;
+    }
+  }
   facts.topic_retention_ms = 0;
   if (key) {
     const auto config = config_of_(*image, image->topics.Find(key->topic_id)->name);
@@ -147,14 +177,12 @@ SetAsideFacts LogDisposal::Examine(const std::string& path, bool space_is_low, i
 }
 
 Status LogDisposal::RemoveExpiredIn(const storage::LogDirectory& directory, int64_t now_ms) const {
-  DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries,
-                         env_.file_system.List(directory.path()));
+  DOHLE_ASSIGN_OR_RETURN(const auto strays,
+                         storage::ListStrayDirectories(env_.file_system, directory.path()));
   const bool space_is_low = directories_.reserve(directory.id()).low();
-  for (const env::DirectoryEntry& entry : entries) {
-    const auto name = storage::ParsePartitionDirectoryName(entry.name);
-    if (!name || name->kind != storage::PartitionDirectoryKind::kStray) continue;
-    const std::string path = env::JoinPath(directory.path(), entry.name);
-    const SetAsideFacts facts = Examine(path, space_is_low, now_ms);
+  for (const storage::StrayDirectory& stray : strays) {
+    const std::string& path = stray.path;
+    const SetAsideFacts facts = Examine(stray, space_is_low, now_ms);
     if (MayRemoveSetAside(facts)) {
       log::Info("replica", "Removing {}, whose records were set aside {} ms ago.", path, *facts.age_ms);
       DOHLE_RETURN_IF_ERROR(storage::RemoveOwnFiles(env_.file_system, path));
@@ -207,8 +235,11 @@ env::Task<int32_t> LogDisposal::CountLastCopies() {
   auto count_set_aside = [&] {
     // The list of directories does not change after the start, so it needs no lane.
     for (const auto& directory : directories_.registry().directories()) {
-      if (!directories_.IsOffline(directory->id()))
-        count += CountSetAsideLastCopies(env_.file_system, *image, directory->path());
+      if (directories_.IsOffline(directory->id())) continue;
+      const auto strays = storage::ListStrayDirectories(env_.file_system, directory->path());
+      if (!strays.ok()) ++count;  // A directory that cannot be listed counts as one copy.
+      for (const storage::StrayDirectory& stray : strays.value_or(std::vector<storage::StrayDirectory>()))
+        count += Examine(stray, /*space_is_low=*/false, /*now_ms=*/0).may_be_last_copy ? 1 : 0;
     }
   };
   co_await OnIoThread(env_.blocking_pool, count_set_aside);

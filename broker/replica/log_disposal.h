@@ -14,12 +14,20 @@
 #include "broker/metadata/image.h"
 #include "broker/replica/fetcher/fetch_plan.h"
 #include "broker/replica/log_directories.h"
+#include "broker/storage/set_aside_content.h"
+#include "lib/kafka/loss.h"
 
 namespace dohle::replica {
 
-// Returns the topic whose name appears as `name` in a renamed partition directory, which shortens long names, or null.
-const metadata::TopicImage* FindTopicByDirectoryName(const metadata::MetadataImage& image,
-                                                     const std::string& name);
+// Returns the topic of `directory`, or null if the cluster does not have it.
+const metadata::TopicImage* FindTopicOf(const metadata::MetadataImage& image,
+                                        const storage::StrayDirectory& directory);
+
+// Returns the entry with which `broker` reports `directory` in the list of losses, or nothing if it need not report it.
+// The directory must have a descriptor. Some origins are a loss by themselves. For the others, the entry only says where
+// the records are, and exists only while their partition has an unacknowledged loss. The function is pure.
+std::optional<kafka::Loss> LossOfSetAside(const metadata::MetadataImage& image, NodeId broker,
+                                          const storage::StrayDirectory& directory);
 
 // Returns true if the renamed partition directory `path` may be a last copy, because its partition has no leader or
 // an unacknowledged loss. Blocks.
@@ -28,10 +36,9 @@ bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& 
 
 // The facts that decide whether a directory that was set aside may be removed. The defaults keep the directory.
 struct SetAsideFacts {
-  // The time since the directory got storage::kSetAsideFile. It is absent if the directory lacks that file.
-  std::optional<int64_t> age_ms = {};
-  bool settled = false;  // True if the directory holds no lost records, or their loss is acknowledged.
-  bool may_be_last_copy = true;  // The result of MayBeLastCopy().
+  std::optional<int64_t> age_ms = {};  // The age of the descriptor. It is absent if there is none.
+  // True if MayBeLastCopy() says so, or if the entry of LossOfSetAside() is not acknowledged.
+  bool may_be_last_copy = true;
   bool metadata_may_be_outdated = true;
   bool space_is_low = false;  // True if the disk of the directory is almost full.
   // The time for which the topic keeps records. It is 0 if the topic was deleted, and negative if there is no limit.
@@ -60,9 +67,10 @@ class LogDisposal {
                                                                            std::string_view topic)>;
 
   // The references must outlive this object, and so must `replication`, which may be null.
-  LogDisposal(env::Env& env, LogDirectories& directories, const PartitionRegistry& partitions,
+  LogDisposal(NodeId node_id, env::Env& env, LogDirectories& directories, const PartitionRegistry& partitions,
               ConfigOf config_of, const ReplicationContext* replication)
-      : env_(env),
+      : node_id_(node_id),
+        env_(env),
         directories_(directories),
         partitions_(partitions),
         config_of_(std::move(config_of)),
@@ -82,7 +90,7 @@ class LogDisposal {
   // possible last copies.
   env::Task<void> RemoveExpiredSetAside(int64_t now_ms);
   env::Task<void> RemoveExpiredSetAside() { return RemoveExpiredSetAside(env_.clock.WallTimeMs()); }
-  // Returns the number of logs that may be a last copy. These are the logs for which MayBeLastCopy() is true, and the
+  // Returns the number of logs that may be a last copy. These are the logs with SetAsideFacts::may_be_last_copy, and the
   // current replicas that may have the records of an unusable object. It lists all log directories.
   env::Task<int32_t> CountLastCopies();
 
@@ -93,10 +101,11 @@ class LogDisposal {
   };
 
   bool MetadataMayBeOutdated() const { return replication_ != nullptr && replication_->may_be_outdated(); }
-  // These two methods block. `path` is a directory that was set aside.
-  SetAsideFacts Examine(const std::string& path, bool space_is_low, int64_t now_ms) const;
+  // These two methods block.
+  SetAsideFacts Examine(const storage::StrayDirectory& directory, bool space_is_low, int64_t now_ms) const;
   Status RemoveExpiredIn(const storage::LogDirectory& directory, int64_t now_ms) const;
 
+  const NodeId node_id_;
   env::Env& env_;
   LogDirectories& directories_;
   const PartitionRegistry& partitions_;

@@ -18,22 +18,20 @@ TEST(MayRemoveSetAsideTest, NeitherTimeNorAFullDiskIsEvidence) {
     bool removed;
   } kCases[] = {
       // clang-format off
-      //                                   age        settled last   outdated full   retention
-      {"a week old",                      {kWeek,     true,   false, false,   false, -1},        true},
-      {"almost a week old",               {kWeek - 1, true,   false, false,   false, 0},         false},
-      {"a clock that was set back",       {-kHour,    true,   false, false,   true,  0},         false},
-      {"no mark",                         {{},        true,   false, false,   true,  0},         false},
-      {"not settled",                     {kWeek,     false,  false, false,   false, -1},        false},
-      {"not settled on a full disk",      {kWeek,     false,  false, false,   true,  0},         false},
-      {"a last copy",                     {kWeek,     true,   true,  false,   false, -1},        false},
-      {"a last copy on a full disk",      {kWeek,     true,   true,  false,   true,  0},         false},
-      {"outdated metadata",               {kWeek,     true,   false, true,    false, -1},        false},
-      {"outdated metadata, full disk",    {kWeek,     true,   false, true,    true,  0},         false},
-      {"a full disk, no retention",       {kHour,     true,   false, false,   true,  -1},        false},
-      {"a full disk, within retention",   {kHour,     true,   false, false,   true,  kHour + 1}, false},
-      {"a full disk, beyond retention",   {kHour,     true,   false, false,   true,  kHour},     true},
-      {"a full disk, a longer retention", {kWeek,     true,   false, false,   true,  2 * kWeek}, true},
-      {"a full disk, a deleted topic",    {0,         true,   false, false,   true,  0},         true},
+      //                                   age        last   outdated full   retention
+      {"a week old",                      {kWeek,     false, false,   false, -1},        true},
+      {"almost a week old",               {kWeek - 1, false, false,   false, 0},         false},
+      {"a clock that was set back",       {-kHour,    false, false,   true,  0},         false},
+      {"no descriptor",                   {{},        false, false,   true,  0},         false},
+      {"a last copy",                     {kWeek,     true,  false,   false, -1},        false},
+      {"a last copy on a full disk",      {kWeek,     true,  false,   true,  0},         false},
+      {"outdated metadata",               {kWeek,     false, true,    false, -1},        false},
+      {"outdated metadata, full disk",    {kWeek,     false, true,    true,  0},         false},
+      {"a full disk, no retention",       {kHour,     false, false,   true,  -1},        false},
+      {"a full disk, within retention",   {kHour,     false, false,   true,  kHour + 1}, false},
+      {"a full disk, beyond retention",   {kHour,     false, false,   true,  kHour},     true},
+      {"a full disk, a longer retention", {kWeek,     false, false,   true,  2 * kWeek}, true},
+      {"a full disk, a deleted topic",    {0,         false, false,   true,  0},         true},
       // clang-format on
   };
   for (const auto& [name, facts, removed] : kCases) EXPECT_EQ(MayRemoveSetAside(facts), removed) << name;
@@ -86,7 +84,7 @@ class LogDisposalTest : public ReplicaSetTest {
     const kafka::Loss loss{.topic = "t",
                            .topic_id = kTopic,
                            .partition = 0,
-                           .cause = kafka::LossCause::kDisksLost,
+                           .cause = kafka::LossCause::kIncompleteLeader,
                            .time_ms = posix_.env().clock.WallTimeMs(),
                            .acknowledged_ms = acknowledged ? 1 : 0};
     Store(loss);
@@ -206,6 +204,24 @@ TEST_F(LogDisposalTest, TheLogIsSetAsideEvenIfItHasNoMark) {
   ASSERT_TRUE(log_file_system_.Remove(env::JoinPath(PathOfLog(), storage::kSetAsideFile)).ok());
   ListLoss();
   EXPECT_THAT(DirectoriesAfter(61), ::testing::ElementsAre("t-0-stray"));
+}
+
+TEST_F(LogDisposalTest, OnlySomeOriginsAreALossByThemselves) {
+  using enum storage::SetAsideDescriptor::Origin;
+  const auto kind_of = [&](storage::SetAsideDescriptor::Origin origin, TopicId topic, int64_t end = 9) {
+    const storage::SetAsideDescriptor descriptor{origin, topic, Offset(0), Offset(end)};
+    const auto loss = LossOfSetAside(*image_, kSelf, {"path", {"t", PartitionIndex(0)}, topic, descriptor});
+    return loss ? kafka::LossKindName(loss->is_certain()) : "none";
+  };
+  const TopicId deleted(9, 9);
+  for (const auto origin : {kDiverged, kCorrupt, kUnknownLog}) EXPECT_EQ(kind_of(origin, kTopic), "certain");
+  EXPECT_EQ(kind_of(kUnusableObject, kTopic), "possible");
+  EXPECT_EQ(kind_of(kDiverged, deleted), "none");
+  EXPECT_EQ(kind_of(kUnknownLog, deleted), "certain");
+  for (const auto origin : {kPrecaution, kCutOff}) EXPECT_EQ(kind_of(origin, kTopic), "none");
+  Store({"t", kTopic, 0, kafka::LossCause::kUnconfirmed, /*first_offset=*/5});
+  for (const auto origin : {kPrecaution, kCutOff}) EXPECT_EQ(kind_of(origin, kTopic), "possible");
+  EXPECT_EQ(kind_of(kCutOff, kTopic, /*end=*/5), "none");
 }
 
 TEST_F(LogDisposalTest, TheTopicIdIdentifiesALogWhoseNameIsShortened) {

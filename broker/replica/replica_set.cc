@@ -131,11 +131,14 @@ bool RemainingReplicasMayBeUnsynced(const metadata::MetadataUpdate& update, cons
 // Sets the renamed log of a reassigned replica aside if its replacement is not known to be durable and intact, and
 // returns true in that case. Otherwise, it only marks the log, so that the start after a crash sets it aside. Blocks.
 bool KeepReassignedLog(storage::Log& log, bool others_unsynced, bool may_predate_crash) {
-  // A full disk can prevent the mark, and the next start would then delete the log unchecked.
-  const bool marked = storage::MarkSetAside(log.file_system(), log.directory()).ok();
   // The remaining replicas have skipped or dropped uploaded segments only after a verification of their objects. That
   // is the evidence for deleting this copy, unless one of the objects may have failed since.
-  const bool in_doubt = others_unsynced || !marked || storage::HoldsUnusableUpload(log).value_or(true);
+  const std::optional<bool> unusable = storage::HoldsUnusableUpload(log);
+  storage::SetAsideDescriptor descriptor;
+  if (unusable == true) descriptor = DescriptorOf(log, storage::SetAsideDescriptor::Origin::kUnusableObject);
+  // A full disk can prevent the mark, and the next start would then delete the log unchecked.
+  const bool marked = storage::DescribeSetAside(log.file_system(), log.directory(), descriptor).ok();
+  const bool in_doubt = others_unsynced || !marked || unusable.value_or(true);
   const bool keep = (in_doubt && log.size_bytes() > 0) || (may_predate_crash && marked);
   if (keep) storage::KeepDeletedLog(log.file_system(), log.directory());
   return keep;

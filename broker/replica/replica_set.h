@@ -141,7 +141,8 @@ class ReplicaSet : public metadata::MetadataPublisher {
                           options_.cleaner_rate};
   ReplicationQuota leader_quota_{ReplicationQuota::Side::kLeader, options_.node_id};
   ReplicationQuota follower_quota_{ReplicationQuota::Side::kFollower, options_.node_id};
-  LogDisposal disposal_{env_, directories_, partitions_, log_config_of_, options_.replication};
+  LogDisposal disposal_{options_.node_id, env_,           directories_,
+                        partitions_,      log_config_of_, options_.replication};
   ReplicaFetchers* fetchers_ = nullptr;
   // Only Publish() changes the members below.
   metadata::OwnRegistration own_registration_{options_.node_id, options_.incarnation_id};

@@ -1,6 +1,5 @@
 #include "broker/replica/unloadable_logs.h"
 
-#include "broker/storage/set_aside.h"
 #include "lib/base/log.h"
 
 namespace dohle::replica {
@@ -108,8 +107,6 @@ env::Task<void> UnloadableLogs::Remove(std::vector<storage::LoadFailure> failure
         StatusOr<std::string> path = directories_.registry().RemoveUnloaded(failure, kind);
         removed = path.status();
         if (path.ok() && delay_ms) directories_.RemoveLater(*path, now_ms + *delay_ms);
-        // A directory that cannot be marked is merely kept for longer.
-        if (path.ok() && !delay_ms) (void)storage::MarkSetAside(env_.file_system, *path);
       }
       if (removed.ok()) {
         logs_.erase(failure.partition);

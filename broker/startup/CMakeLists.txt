@@ -4,7 +4,7 @@ dohle_library(broker_startup PROFILE broker_compact
        group_plane.cc growth_plane.cc recovery_file.cc transaction_participant.cc transaction_plane.cc archive_plane.cc
        private_link.cc backup_plane.cc restore_plane.cc share_plane.cc loss_plane.cc node_membership.cc link_plane.cc
   DEPS broker_archive_journal broker_archive_reader broker_archive_tiering broker_format broker_server broker_archive_refill
-       broker_archive_loss_points broker_link_control broker_link_copy broker_link_offsets
+       broker_archive_history broker_link_control broker_link_copy broker_link_offsets
        broker_archive_backup broker_archive_rounds object_store_open broker_archive_restore broker_archive_restore_control)
 
 dohle_test(broker_startup_test

@@ -4,7 +4,6 @@
 #include <functional>
 #include <utility>
 
-#include "broker/archive/history/loss_points.h"
 #include "broker/controller/losses.h"
 #include "broker/metadata/losses.h"
 #include "lib/base/rule.h"
@@ -16,7 +15,6 @@ namespace {
 
 constexpr absl::Duration kLossCheckInterval = absl::Seconds(1);
 constexpr absl::Duration kLastReportTimeout = absl::Seconds(3);
-constexpr absl::Duration kRestorePointRetryDelay = absl::Seconds(30);
 // This keeps a request below 1 MiB.
 constexpr int64_t kMaxLossesPerRequest = 200;
 
@@ -37,8 +35,6 @@ LossPlane::LossPlane(env::Env& env, Components components)
 }
 
 void LossPlane::Start() {
-  if (components_.config.controller_role && components_.backup_store != nullptr)
-    env::Spawn(*env_.executors.front(), RestorePointLoop(running_.Take()));
   if (!components_.config.broker_role) return;
   components_.metadata_log.AddPublisher(&components_.watcher);
   components_.metadata_log.AddQuorumListener(&link_);
@@ -98,35 +94,6 @@ env::Task<StatusOr<std::string>> LossPlane::Serve(server::PrivateCall call) {
   };
   DOHLE_CO_RETURN_IF_ERROR(co_await components_.runner.Write(std::move(decide)));
   co_return std::string("stored");
-}
-
-env::Task<void> LossPlane::RestorePointLoop(env::RunningTasks::Hold) {
-  for (absl::Duration pause = kLossCheckInterval;;) {
-    const bool stopped = co_await stop_.SleepFor(pause);
-    if (stopped) co_return;
-    Status added;
-    if (components_.runner.is_active()) added = co_await AddRestorePoints();
-    pause = added.ok() ? kLossCheckInterval : kRestorePointRetryDelay;
-    if (!added.ok() && !stop_.stopped())
-      log::LimitedWarning("archive", "The search for the restore points of lost records will be retried: {}",
-                          Message(added));
-  }
-}
-
-env::Task<Status> LossPlane::AddRestorePoints() {
-  std::vector<kafka::Loss> losses = metadata::LossesIn(*components_.metadata_log.cache().Current());
-  std::erase_if(losses, [](const kafka::Loss& loss) {
-    return loss.acknowledged() || loss.restore_point || loss.cause == kafka::LossCause::kNotListed;
-  });
-  if (losses.empty()) co_return OkStatus();
-  DOHLE_CO_ASSIGN_OR_RETURN(const archive::History history,
-                            co_await archive::History::Open(*components_.backup_store, &env_.blocking_pool));
-  DOHLE_CO_ASSIGN_OR_RETURN(const auto points,
-                            co_await archive::FindRestorePoints(history, std::move(losses)));
-  controller::DecisionRunner::Decide decide = [&points](const controller::DecisionContext& context) {
-    return controller::Changes{controller::RestorePointRecords(context.image, points)};
-  };
-  co_return co_await components_.runner.Write(std::move(decide));
 }
 
 }  // namespace dohle

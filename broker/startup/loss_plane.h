@@ -10,7 +10,6 @@
 #include "broker/startup/private_link.h"
 #include "lib/env/running_tasks.h"
 #include "lib/env/stop_signal.h"
-#include "lib/object_store/object_store.h"
 
 namespace dohle {
 
@@ -23,8 +22,6 @@ class LossPlane {
     controller::DecisionRunner& runner;
     replica::LossWatcher& watcher;
     server::PrivateServices& services;
-    // It is null without a backup. Otherwise, the active controller adds a restore point to each loss.
-    object_store::ObjectStore* backup_store = nullptr;
   };
 
   // `env` connects to the controllers, and must outlive this object.
@@ -35,15 +32,13 @@ class LossPlane {
   // Stops the tasks after a brief attempt to report the remaining losses. Afterwards, they use neither
   // the partitions nor the log directories.
   env::Task<void> Stop();
-  // Waits for the tasks that use the metadata log. Call it after Stop(), once that log and the store have stopped too.
+  // Waits for the tasks that use the metadata log. Call it after Stop(), once that log has stopped too.
   env::Task<void> Join() { return running_.WaitUntilIdle(); }
 
  private:
   env::Task<void> ReportLoop(env::RunningTasks::Hold);
   env::Task<void> Report(std::vector<kafka::Loss> losses);
   env::Task<StatusOr<std::string>> Serve(server::PrivateCall call);
-  env::Task<void> RestorePointLoop(env::RunningTasks::Hold);
-  env::Task<Status> AddRestorePoints();
 
   env::Env& env_;
   const Components components_;

@@ -73,6 +73,16 @@ StatusOr<bool> SkipDamage(const env::File& file, uint64_t size, Offset synced, u
   return true;
 }
 
+// Succeeds if the bytes from `position` on may be cut off. `set_aside` may be null.
+Status SetTailAside(Segment& segment, env::File& file, uint64_t position, RecoverySetAside* set_aside) {
+  DOHLE_RETURN_IF_ERROR(CheckNoOldMessages(file, segment.place(), position, segment.size()));
+  if (set_aside == nullptr) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(const auto intact,
+                         FindIntactBatch(file, position, segment.size(), segment.base_offset(),
+                                         segment.base_offset() + INT32_MAX));
+  return intact ? set_aside->CopyTail(segment, *intact) : OkStatus();
+}
+
 }  // namespace
 
 StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offset synced,
@@ -99,8 +109,17 @@ StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offs
     }
     if (!whole || header.base_offset < result.next_offset || !segment.place().CanHold(header.last_offset())) {
       const Offset damaged = result.next_offset;
-      DOHLE_ASSIGN_OR_RETURN(const bool skipped, SkipDamage(*file, size, synced, valid, result.next_offset));
-      if (!skipped) break;
+      DOHLE_ASSIGN_OR_RETURN(bool skipped, SkipDamage(*file, size, synced, valid, result.next_offset));
+      if (!skipped) {
+        const Status kept = SetTailAside(segment, *file, valid, set_aside);
+        if (kept.ok()) break;
+        if (!absl::IsResourceExhausted(kept)) return kept;
+        // A full disk must neither cost those batches nor keep the log offline, because retention could then free no
+        // space. They stay in the log, and the gap before them is repaired or given up like any other damage.
+        const Offset highest = segment.base_offset() + INT32_MAX;
+        DOHLE_ASSIGN_OR_RETURN(skipped, SkipDamage(*file, size, highest, valid, result.next_offset));
+        if (!skipped) return kept;
+      }
       result.damaged_offset = result.damaged_offset.value_or(damaged);
       reader.emplace(*file, valid, size);
       index.ForceNextEntry();
@@ -114,15 +133,7 @@ StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offs
   DOHLE_CHECK(start.position <= valid && valid <= size);
   result.scanned_bytes = valid - start.position;
   result.truncated_bytes = size - valid;
-  if (result.truncated_bytes > 0) {
-    DOHLE_RETURN_IF_ERROR(CheckNoOldMessages(*file, segment.place(), valid, size));
-    if (set_aside != nullptr) {
-      DOHLE_ASSIGN_OR_RETURN(const auto intact, FindIntactBatch(*file, valid, size, segment.base_offset(),
-                                                                segment.base_offset() + INT32_MAX));
-      if (intact) DOHLE_RETURN_IF_ERROR(set_aside->CopyTail(segment, *intact));
-    }
-    DOHLE_RETURN_IF_ERROR(segment.CutTail(valid));
-  }
+  if (result.truncated_bytes > 0) DOHLE_RETURN_IF_ERROR(segment.CutTail(valid));
   // A full disk must not keep the log offline, because retention could then free no space. The index entries stay
   // buffered, as they do after an append.
   if (Status sealed = segment.Seal(); !sealed.ok() && !absl::IsResourceExhausted(sealed)) return sealed;

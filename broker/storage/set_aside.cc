@@ -5,12 +5,27 @@
 
 #include "broker/storage/files/own_files.h"
 #include "broker/storage/tiered/tier_state.h"
+#include "lib/base/crc32c.h"
 #include "lib/base/log.h"
+#include "lib/base/parse_number.h"
+#include "lib/base/text_list.h"
 
 namespace dohle::storage {
 namespace {
 
 constexpr uint64_t kSetAsideChunkBytes = 1 << 20;
+// The names are stored, and are in the order of SetAsideDescriptor::Origin.
+constexpr std::string_view kSetAsideOrigins[] = {"precaution", "cut-off",     "diverged",
+                                                 "corrupt",    "unknown-log", "unusable-object"};
+
+// Returns one line with the fields of `descriptor` and their checksum.
+std::string FormatDescriptor(const SetAsideDescriptor& descriptor) {
+  const std::string fields =
+      fmt::format("{} {} {} {} {}", kSetAsideOrigins[static_cast<size_t>(descriptor.origin)],
+                  ToString(descriptor.topic_id), descriptor.first_offset.value(),
+                  descriptor.end_offset.value(), descriptor.last_epoch.value());
+  return fmt::format("{} {:08x}\n", fields, Crc32c(fields));
+}
 
 std::string UnusedStrayPath(env::FileSystem& file_system, const std::string& directory,
                             const TopicPartition& partition, Offset offset) {
@@ -24,7 +39,6 @@ std::string UnusedStrayPath(env::FileSystem& file_system, const std::string& dir
 
 Status CreateSetAsideDirectory(env::FileSystem& file_system, const std::string& directory) {
   DOHLE_RETURN_IF_ERROR(file_system.CreateDirectories(directory));
-  DOHLE_RETURN_IF_ERROR(MarkSetAside(file_system, directory));
   return file_system.SyncDirectory(env::ParentPath(directory));
 }
 
@@ -83,43 +97,63 @@ Status FillSetAside(Log& log, Offset from, const std::string& directory, std::ve
 
 }  // namespace
 
+Status DescribeSetAside(env::FileSystem& file_system, const std::string& path,
+                        const SetAsideDescriptor& descriptor) {
+  const std::string file = env::JoinPath(path, kSetAsideFile);
+  if (descriptor.origin != SetAsideDescriptor::Origin::kPrecaution)
+    return file_system.WriteFileAtomically(file, FormatDescriptor(descriptor));
+  DOHLE_RETURN_IF_ERROR(file_system.Remove(file));
+  return file_system.Open(file, env::OpenMode::kCreate).status();
+}
+
+std::optional<SetAsideDescriptor> ReadSetAsideDescriptor(env::FileSystem& file_system,
+                                                         const std::string& path) {
+  const StatusOr<std::string> text = file_system.ReadFileToString(env::JoinPath(path, kSetAsideFile));
+  if (!text.ok()) return std::nullopt;
+  if (text->empty()) return SetAsideDescriptor();
+  const std::vector<std::string_view> words = NonEmptyParts(*text, ' ');
+  if (words.size() != 6) return std::nullopt;
+  const auto* origin = std::ranges::find(kSetAsideOrigins, words[0]);
+  if (origin == std::end(kSetAsideOrigins)) return std::nullopt;
+  const SetAsideDescriptor descriptor{static_cast<SetAsideDescriptor::Origin>(origin - kSetAsideOrigins),
+                                      Uuid::Parse(words[1]).value_or(TopicId()),
+                                      Offset(ParseNumber<int64_t>(words[2]).value_or(-1)),
+                                      Offset(ParseNumber<int64_t>(words[3]).value_or(-1)),
+                                      LeaderEpoch(ParseNumber<int32_t>(words[4]).value_or(-1))};
+  // This compares the checksum too.
+  return FormatDescriptor(descriptor) == *text ? std::optional(descriptor) : std::nullopt;
+}
+
+SetAsideDescriptor DescriptorOf(Log& log, SetAsideDescriptor::Origin origin, Offset from) {
+  const Offset end = log.log_end_offset();
+  return {origin, ReadPartitionMetadata(log.file_system(), log.directory()).value_or(TopicId()),
+          std::max(from, log.local_start_offset()), end, log.EpochForOffset(end - 1)};
+}
+
 std::optional<bool> HoldsUnusableUpload(Log& log) {
   if (!log.tiered() || log.size_bytes() == 0) return false;
   const std::shared_ptr<UploadListener>& listener = log.tier().listener;
   return listener == nullptr ? std::nullopt : listener->HoldsUnusableUpload();
 }
 
-Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
+Status SetAsideAndTruncate(Log& log, Offset from, SetAsideDescriptor::Origin origin,
                            absl::FunctionRef<Status()> truncate) {
   const std::string directory =
       UnusedStrayPath(log.file_system(), log.directory(), log.partition(), log.log_end_offset());
-  const Offset start = std::max(from, log.local_start_offset());
-  const Offset end = log.log_end_offset();
+  const SetAsideDescriptor descriptor = DescriptorOf(log, origin, from);
   const uint64_t bytes = log.size_bytes();
   std::vector<Offset> moved;
-  const bool uploaded = high_watermark == kNoOffset;
   Status status = CreateSetAsideDirectory(log.file_system(), directory);
+  if (status.ok()) status = DescribeSetAside(log.file_system(), directory, descriptor);
   if (status.ok()) status = FillSetAside(log, from, directory, moved);
-  if (status.ok() && !uploaded) {
-    status =
-        log.file_system().WriteFileAtomically(env::JoinPath(directory, kDivergenceFile),
-                                              fmt::format("{} {}", start.value(), high_watermark.value()));
-  }
   if (status.ok()) status = truncate();
-  if (status.ok() && uploaded) {
-    // After a failure or a crash, the search for losses settles the directory.
-    (void)SettleSetAside(log.file_system(), directory);
+  if (status.ok()) {
     log::Warning(
         "storage",
-        "The offsets {} to {} of {} stay in {} for seven days, because their objects may be unusable.",
-        start.value(), end.value() - 1, ToString(log.partition()), directory);
-    return status;
-  }
-  if (status.ok()) {
-    log::Warning("storage",
-                 "The leader of {} does not have the offsets {} to {} of this replica, which may have been "
-                 "committed. They were moved to {}, and are kept for at least seven days.",
-                 ToString(log.partition()), start.value(), end.value() - 1, directory);
+        "The leader of {} may lack the offsets {} to {} of this replica. They were moved to {}, and are "
+        "kept for at least seven days.",
+        ToString(log.partition()), descriptor.first_offset.value(), descriptor.end_offset.value() - 1,
+        directory);
     return status;
   }
   // The segments that the log has kept need their files again.
@@ -143,12 +177,14 @@ StatusOr<std::string> SetAsideBytes(Log& log, Segment& segment, Offset offset, O
   env::FileSystem& file_system = log.file_system();
   const std::string directory = UnusedStrayPath(file_system, log.directory(), log.partition(), offset);
   Status kept = CreateSetAsideDirectory(file_system, directory);
-  if (kept.ok()) kept = CopySegmentBytes(segment, start, SegmentPathIn(directory, offset), end);
-  // This file reveals the loss if the broker crashes before it has stored its report.
+  // The descriptor reveals the loss if the broker crashes before it has stored its report.
+  const TopicId topic_id = ReadPartitionMetadata(file_system, log.directory()).value_or(TopicId());
   if (kept.ok()) {
-    kept = file_system.WriteFileAtomically(env::JoinPath(directory, kCorruptOffsetsFile),
-                                           fmt::format("{} {}", offset.value(), end_offset.value()));
+    kept = DescribeSetAside(file_system, directory,
+                            {SetAsideDescriptor::Origin::kCorrupt, topic_id, offset, end_offset});
   }
+  if (kept.ok()) kept = CopySegmentBytes(segment, start, SegmentPathIn(directory, offset), end);
+  if (kept.ok()) kept = file_system.SyncDirectory(directory);
   if (kept.ok()) return directory;
   (void)RemoveOwnFiles(file_system, directory);
   return kept;
@@ -163,13 +199,8 @@ Status RecoverySetAside::Keep(Segment& segment, uint64_t position, bool move) {
   Status kept = CreateSetAsideDirectory(file_system, path_);
   if (kept.ok())
     kept = move ? file_system.Rename(source, target) : CopySegmentBytes(segment, position, target);
-  // Reading needs no space, so that probe fails only for lack of descriptors, which must never cost records.
-  if (absl::IsResourceExhausted(kept) && file_system.Open(source, env::OpenMode::kReadOnly).ok()) {
-    log::Error("storage",
-               "Discarding the batches behind the damage in {}, because they cannot be set aside: {}", source,
-               Message(kept));
-    return file_system.Remove(target);
-  }
+  // The log keeps the batches after a failure, and each further start would leave another partial copy behind.
+  if (!kept.ok() && !move) (void)file_system.Remove(target);
   DOHLE_RETURN_IF_ERROR(kept);
   log::Warning("storage",
                "The batches of {} from position {} on follow damaged or lost records. They were moved to {}, "
@@ -178,16 +209,7 @@ Status RecoverySetAside::Keep(Segment& segment, uint64_t position, bool move) {
   return file_system.SyncDirectory(path_);
 }
 
-Status MarkSetAside(env::FileSystem& file_system, const std::string& path) {
-  const std::string mark = env::JoinPath(path, kSetAsideFile);
-  return file_system.Exists(mark) ? OkStatus() : file_system.Open(mark, env::OpenMode::kCreate).status();
-}
-
 void KeepDeletedLog(env::FileSystem& file_system, const std::string& path) {
-  // Without the mark, the directory only stays for longer.
-  (void)MarkSetAside(file_system, path);
-  // The copy is only a precaution, so it must not count as a loss.
-  (void)SettleSetAside(file_system, path);
   const std::string kept = path.substr(0, path.rfind('-')) + "-stray";
   const Status renamed = file_system.Rename(path, kept);
   if (renamed.ok()) {
@@ -202,11 +224,6 @@ bool KeepIfMarked(env::FileSystem& file_system, const std::string& path) {
   if (!file_system.Exists(env::JoinPath(path, kSetAsideFile))) return false;
   KeepDeletedLog(file_system, path);
   return true;
-}
-
-Status SettleSetAside(env::FileSystem& file_system, const std::string& path) {
-  DOHLE_RETURN_IF_ERROR(file_system.Open(env::JoinPath(path, kSettledFile), env::OpenMode::kCreate).status());
-  return file_system.SyncDirectory(path);
 }
 
 }  // namespace dohle::storage

@@ -5,9 +5,6 @@
 
 #include "broker/storage/segment/batch_checks.h"
 #include "broker/storage/segment/whole_batch_reader.h"
-#include "broker/storage/set_aside.h"
-#include "lib/base/parse_number.h"
-#include "lib/base/text_list.h"
 
 namespace dohle::storage {
 namespace {
@@ -35,31 +32,24 @@ Status VisitIntactBatches(env::FileSystem& file_system, const std::string& path,
   return OkStatus();
 }
 
-// Returns an empty content if the directory `path` lacks kCorruptOffsetsFile.
-StatusOr<SetAsideContent> ReadCorruptOffsets(env::FileSystem& file_system, const std::string& path) {
-  const StatusOr<std::string> note = file_system.ReadFileToString(env::JoinPath(path, kCorruptOffsetsFile));
-  if (absl::IsNotFound(note.status())) return SetAsideContent();
-  DOHLE_RETURN_IF_ERROR(note.status());
-  const std::vector<std::string_view> words = NonEmptyParts(*note, ' ');
-  const auto first = words.size() == 2 ? ParseNumber<int64_t>(words[0]) : std::nullopt;
-  const auto end = words.size() == 2 ? ParseNumber<int64_t>(words[1]) : std::nullopt;
-  if (!first || !end || *first < 0 || *first >= *end) return SetAsideContent{.corrupt = true};
-  return SetAsideContent{.first_offset = Offset(*first), .end_offset = Offset(*end), .corrupt = true};
-}
-
 }  // namespace
 
-StatusOr<std::vector<StrayDirectory>> ListUnsettledDirectories(env::FileSystem& file_system,
-                                                               const std::string& log_directory) {
+StatusOr<std::vector<StrayDirectory>> ListStrayDirectories(env::FileSystem& file_system,
+                                                           const std::string& log_directory) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(log_directory));
   std::vector<StrayDirectory> found;
   for (const env::DirectoryEntry& entry : entries) {
     if (!entry.is_directory || !entry.name.ends_with("-stray")) continue;
     const std::optional<PartitionDirectoryName> name = ParsePartitionDirectoryName(entry.name);
+    if (!name) continue;
     const std::string path = env::JoinPath(log_directory, entry.name);
-    if (!name || file_system.Exists(env::JoinPath(path, kSettledFile))) continue;
-    found.push_back({path, name->partition, ReadPartitionMetadata(file_system, path).value_or(TopicId()),
-                     file_system.Exists(env::JoinPath(path, kSetAsideFile))});
+    std::optional<SetAsideDescriptor> descriptor = ReadSetAsideDescriptor(file_system, path);
+    const StatusOr<int64_t> time_ms = file_system.ModifiedTimeMs(env::JoinPath(path, kSetAsideFile));
+    if (!time_ms.ok()) descriptor.reset();
+    const TopicId topic_id = descriptor && !descriptor->topic_id.is_zero()
+                                 ? descriptor->topic_id
+                                 : ReadPartitionMetadata(file_system, path).value_or(TopicId());
+    found.push_back({path, name->partition, topic_id, descriptor, time_ms.value_or(0)});
   }
   return found;
 }
@@ -81,7 +71,7 @@ int64_t MeasureStrayDirectories(env::FileSystem& file_system, const std::string&
   return static_cast<int64_t>(bytes);
 }
 
-StatusOr<SetAsideContent> ReadSetAsideContent(env::FileSystem& file_system, const std::string& path) {
+StatusOr<SetAsideDescriptor> ReadSetAsideContent(env::FileSystem& file_system, const std::string& path) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(path));
   std::map<Offset, std::string> segments;
   for (const env::DirectoryEntry& entry : entries) {
@@ -89,8 +79,7 @@ StatusOr<SetAsideContent> ReadSetAsideContent(env::FileSystem& file_system, cons
     if (name && !entry.is_directory && name->suffix == kLogSuffix)
       segments[name->base_offset] = env::JoinPath(path, entry.name);
   }
-  DOHLE_ASSIGN_OR_RETURN(SetAsideContent content, ReadCorruptOffsets(file_system, path));
-  if (content.corrupt) return content;
+  SetAsideDescriptor content{SetAsideDescriptor::Origin::kCutOff};
   const auto take_first = [&](const BatchHeader& header) {
     content.first_offset = header.base_offset;
     return false;
@@ -104,18 +93,6 @@ StatusOr<SetAsideContent> ReadSetAsideContent(env::FileSystem& file_system, cons
     DOHLE_RETURN_IF_ERROR(VisitIntactBatches(file_system, next->second, next->first, take_first));
   for (auto next = segments.rbegin(); next != segments.rend() && content.end_offset == kNoOffset; ++next)
     DOHLE_RETURN_IF_ERROR(VisitIntactBatches(file_system, next->second, next->first, take_last));
-
-  const StatusOr<std::string> note = file_system.ReadFileToString(env::JoinPath(path, kDivergenceFile));
-  if (absl::IsNotFound(note.status())) return content;
-  DOHLE_RETURN_IF_ERROR(note.status());
-  // If the file is damaged, all records count as committed.
-  content.diverged_high_watermark = content.end_offset;
-  const std::vector<std::string_view> words = NonEmptyParts(*note, ' ');
-  const auto first = words.size() == 2 ? ParseNumber<int64_t>(words[0]) : std::nullopt;
-  const auto high_watermark = words.size() == 2 ? ParseNumber<int64_t>(words[1]) : std::nullopt;
-  if (!first || !high_watermark || Offset(*first) >= content.end_offset) return content;
-  content.first_offset = Offset(*first);
-  content.diverged_high_watermark = Offset(*high_watermark);
   return content;
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/storage/set_aside.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
 #include "lib/env/file_system.h"
@@ -16,29 +17,21 @@ namespace dohle::storage {
 struct StrayDirectory {
   std::string path;
   TopicPartition partition;  // The name of a very long topic is shortened.
-  TopicId topic_id;          // It is zero unless the directory is a whole log with a readable id.
-  bool marked = false;       // True if the directory has kSetAsideFile.
+  // The id in the descriptor, or that of a whole log. It is zero if it is unknown.
+  TopicId topic_id;
+  std::optional<SetAsideDescriptor> descriptor;
+  int64_t time_ms = 0;  // The Unix time at which the descriptor was written.
 };
 
-// Returns the stray directories in `log_directory` for which SettleSetAside() has not been called.
-StatusOr<std::vector<StrayDirectory>> ListUnsettledDirectories(env::FileSystem& file_system,
-                                                               const std::string& log_directory);
+// Returns the stray directories in `log_directory`. It reads only their descriptors and topic ids.
+StatusOr<std::vector<StrayDirectory>> ListStrayDirectories(env::FileSystem& file_system,
+                                                           const std::string& log_directory);
 
 // Returns the size of the segments in all stray directories of `log_directory`. It skips what it cannot read.
 int64_t MeasureStrayDirectories(env::FileSystem& file_system, const std::string& log_directory);
 
-struct SetAsideContent {
-  // The offsets of the intact batches. Both are kNoOffset if there is none.
-  Offset first_offset = kNoOffset;
-  Offset end_offset = kNoOffset;
-  LeaderEpoch last_epoch = kNoLeaderEpoch;
-  // It is set if a follower has given up the records, and holds that follower's high watermark.
-  std::optional<Offset> diverged_high_watermark = {};
-  bool corrupt = false;  // If it is true, the offsets are those of corrupt batches that were given up.
-};
-
-// Reads the last segment of the directory `path` and the beginning of its first one. Returns kNotFound if the directory
-// no longer exists.
-StatusOr<SetAsideContent> ReadSetAsideContent(env::FileSystem& file_system, const std::string& path);
+// Returns a descriptor with the origin kCutOff for the intact batches in the directory `path`. Its offsets are kNoOffset if
+// there is none. The function reads the last segment and the beginning of the first one.
+StatusOr<SetAsideDescriptor> ReadSetAsideContent(env::FileSystem& file_system, const std::string& path);
 
 }  // namespace dohle::storage

@@ -251,8 +251,8 @@ def _problems():
 
 def _losses():
     losses = largest("dohle_losses")
-    by_partition = largest("dohle_partition_losses", by="topic, partition, cause")
-    quiet = f'label_replace({losses} == 0, "cause", "No loss is unacknowledged", "", "")'
+    by_partition = largest("dohle_partition_losses", by="topic, partition, kind")
+    quiet = f'label_replace({losses} == 0, "kind", "No loss is unacknowledged", "", "")'
     return [
         "Were records lost?",
         stat(
@@ -267,8 +267,8 @@ def _losses():
         table(
             "Partitions with lost records",
             "The partitions with an unacknowledged loss. `dohle cluster losses` also shows the offsets, the "
-            "records that are set aside and the last restore point that has them.",
-            ["topic", "partition", "cause"],
+            "causes and the records that are set aside.",
+            ["topic", "partition", "kind"],
             Column("Losses", f"{by_partition} or on () {quiet}", styles.COUNT),
             width=18,
             height=5,

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
+#include <tuple>
 
 #include "absl/time/time.h"
 #include "lib/kafka/codec.h"
@@ -23,17 +25,14 @@ struct LossCauseText {
 // The entries are in the order of the causes. The names are stored.
 constexpr LossCauseText kLossCauses[] = {
     {"unknown", "of a cause that this version does not know"},
-    {"unclean-election", "a leader was elected that may lack them"},
-    {"disks-lost", "the replicas that had them came back empty"},
-    {"diverged", "the elected leader lacks them"},
-    {"log-shortened", "the end of the log was damaged or missing"},
-    {"missing-segment", "no replica has their segment"},
-    {"corrupt-batch", "no replica has an intact copy"},
+    {"incomplete-leader", "the replicas that had them were damaged or absent when a leader was elected"},
+    {"unconfirmed", "replicas were lost or had a power failure, and none can prove that it is complete"},
+    {"no-intact-copy", "they are corrupt or missing on every replica"},
+    {"set-aside", "the partition may lack records that one of its replicas had"},
     {"stray-log", "the cluster does not use the log that has them"},
     {"archive-truncated", "the elected leader lacks these archived records"},
     {"backup-truncated", "the leader has continued without these records of the backup"},
     {"partial-restore", "a restore left out damaged objects"},
-    {"unconfirmed", "replicas were lost or had a power failure, and none can prove that it is complete"},
     {"lost-marker", "a transaction among them was aborted after all replicas had lost its marker"},
     {"not-listed", ""},
 };
@@ -46,8 +45,6 @@ std::string_view LastBytes(std::string_view text, size_t max_bytes) {
 
 // The result points into `loss`.
 DohleLosses::Entry ToLossEntry(const Loss& loss) {
-  std::optional<DohleLosses::RestorePoint> point;
-  if (const auto& from = loss.restore_point) point = {from->sequence, from->time_ms, from->end_offset};
   return {.topic = LastBytes(loss.topic, kMaxLossTopicBytes),
           .topic_id = loss.topic_id,
           .partition = loss.partition,
@@ -58,15 +55,12 @@ DohleLosses::Entry ToLossEntry(const Loss& loss) {
           .broker = loss.broker,
           .set_aside = LastBytes(loss.set_aside, kMaxLossPathBytes),
           .time_ms = loss.time_ms,
-          .restore_point = point,
           .count = loss.count,
           .acknowledged_ms = loss.acknowledged_ms};
 }
 
 Loss FromLossEntry(const DohleLosses::Entry& entry) {
   const auto cause = std::ranges::find(kLossCauses, entry.cause.view(), &LossCauseText::name);
-  std::optional<Loss::RestorePoint> point;
-  if (const auto& from = entry.restore_point) point = {from->sequence, from->time_ms, from->end_offset};
   return {.topic = std::string(LastBytes(entry.topic, kMaxLossTopicBytes)),
           .topic_id = entry.topic_id,
           .partition = entry.partition,
@@ -78,7 +72,6 @@ Loss FromLossEntry(const DohleLosses::Entry& entry) {
           .broker = entry.broker,
           .set_aside = std::string(LastBytes(entry.set_aside, kMaxLossPathBytes)),
           .time_ms = entry.time_ms,
-          .restore_point = point,
           .count = std::clamp<int64_t>(entry.count, 1, INT32_MAX),
           .acknowledged_ms = entry.acknowledged_ms};
 }
@@ -87,20 +80,59 @@ std::string LossTimeText(int64_t unix_ms) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(unix_ms), absl::UTCTimeZone());
 }
 
-}  // namespace
-
-std::string LossIdOf(const Loss& loss) {
-  // A broker can use the name of a directory again, whereas the key of an object is unique.
-  const bool in_directory = loss.has_directory();
-  const bool has_time = in_directory || loss.cause == LossCause::kNotListed;
-  const std::string identity =
-      fmt::format("{} {} {} {} {} {} {} {} {} {}", loss.topic, ToString(loss.topic_id), loss.partition,
-                  LossCauseName(loss.cause), loss.end_offset, loss.leader_epoch, loss.count,
-                  in_directory ? loss.broker : -1, has_time ? loss.time_ms : 0,
-                  LastBytes(loss.set_aside, kMaxLossPathBytes));
-  uint64_t hash = 0xcbf29ce484222325;  // This is FNV-1a, because all nodes and versions must agree.
+// This is FNV-1a, because all nodes and versions must agree.
+std::string HashOfLossIdentity(std::string_view identity) {
+  uint64_t hash = 0xcbf29ce484222325;
   for (const char c : identity) hash = (hash ^ static_cast<uint8_t>(c)) * 0x100000001b3;
   return fmt::format("{:012x}", (hash ^ (hash >> 48)) & 0xffffffffffff);
+}
+
+// `entries` belong to one partition, and are in the order of MergedLoss::entries.
+MergedLoss MergeEntries(std::vector<Loss> entries) {
+  const Loss& first = entries.front();
+  MergedLoss merged{.id = first.id, .first_offset = first.first_offset, .end_offset = first.end_offset};
+  std::string ids;
+  for (const Loss& entry : entries) {
+    ids += entry.id;
+    merged.is_certain = merged.is_certain || entry.is_certain();
+    // Such an entry only says where records are, and the partition may still have most of them.
+    if (entry.cause == LossCause::kSetAside) continue;
+    merged.first_offset = std::min(merged.first_offset, entry.first_offset);
+    const bool is_open = merged.end_offset < 0 || entry.end_offset < 0;
+    merged.end_offset = is_open ? -1 : std::max(merged.end_offset, entry.end_offset);
+  }
+  if (entries.size() > 1) merged.id = HashOfLossIdentity(ids);
+  merged.entries = std::move(entries);
+  return merged;
+}
+
+}  // namespace
+
+std::vector<MergedLoss> MergeLosses(std::vector<Loss> losses) {
+  std::ranges::sort(losses, {}, [](const Loss& loss) {
+    return std::tuple(loss.cause == LossCause::kSetAside, loss.time_ms, loss.first_offset, loss.id);
+  });
+  std::map<std::tuple<std::string, TopicId, int32_t, bool>, std::vector<Loss>> by_partition;
+  for (Loss& loss : losses) {
+    auto& entries = by_partition[{loss.topic, loss.topic_id, loss.partition, loss.acknowledged()}];
+    entries.push_back(std::move(loss));
+  }
+  std::vector<MergedLoss> merged;
+  for (auto& [partition, entries] : by_partition) merged.push_back(MergeEntries(std::move(entries)));
+  std::ranges::stable_sort(merged, {}, [](const MergedLoss& loss) {
+    const LossCause cause = loss.entries.front().cause;
+    return std::pair(!loss.is_certain, cause == LossCause::kUnconfirmed || cause == LossCause::kNotListed);
+  });
+  return merged;
+}
+
+std::string LossIdOf(const Loss& loss) {
+  // Brokers use the same names for their directories, whereas the key of an object is unique.
+  return HashOfLossIdentity(fmt::format(
+      "{} {} {} {} {} {} {} {} {} {}", loss.topic, ToString(loss.topic_id), loss.partition,
+      LossCauseName(loss.cause), loss.end_offset, loss.leader_epoch, loss.count,
+      loss.has_directory() ? loss.broker : -1, loss.cause == LossCause::kNotListed ? loss.time_ms : 0,
+      LastBytes(loss.set_aside, kMaxLossPathBytes)));
 }
 
 std::string EncodeLosses(std::span<const Loss> losses) {
@@ -148,7 +180,7 @@ std::string DescribeLoss(const Loss& loss) {
   std::string text = fmt::format(
       "At {}, {} {} {}, because {}.", LossTimeText(loss.time_ms),
       loss.partition < 0 ? "the topic " + loss.topic : fmt::format("{}-{}", loss.topic, loss.partition),
-      loss.end_offset < 0 || loss.cause == LossCause::kLostMarker ? "may have lost" : "lost",
+      loss.is_certain() ? "lost" : "may have lost",
       unknown ? "records at unknown offsets" : "the records at the offsets " + LostOffsetsText(loss),
       kLossCauses[static_cast<size_t>(loss.cause)].explanation);
   if (loss.cause == LossCause::kArchiveTruncated) {
@@ -156,11 +188,7 @@ std::string DescribeLoss(const Loss& loss) {
   } else if (!loss.set_aside.empty()) {
     text += fmt::format(" Broker {} has set records aside in {}.", loss.broker, loss.set_aside);
   }
-  if (!loss.restore_point) return text;
-  if (loss.restore_point->sequence < 0) return text + " No restore point has them.";
-  return text + fmt::format(" The restore point {} of {} has the records below offset {}.",
-                            loss.restore_point->sequence, LossTimeText(loss.restore_point->time_ms),
-                            loss.restore_point->end_offset);
+  return text;
 }
 
 }  // namespace dohle::kafka

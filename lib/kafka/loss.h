@@ -1,6 +1,9 @@
 // A Loss describes records that may have been committed, and that the cluster no longer serves. Every report about
 // lost or set-aside records is derived from it. Apache Kafka has no equivalent.
 //
+// A loss is recorded where it is decided: the controller elects a leader without proof that it is complete, or a broker
+// gives up a range of offsets. People see the entries of one partition as one loss, which is certain or possible.
+//
 // The metadata stores the losses as the settings of a third resource with the type of the user registry (see
 // user_registry.h). Each key is an id, and each value is a formatted Loss. Only the controller adds entries. A
 // client needs DescribeConfigs on the cluster to read them. With AlterConfigs on the cluster, it can acknowledge a
@@ -11,7 +14,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -26,19 +28,17 @@ inline constexpr std::string_view kAcknowledgeLoss = "acknowledged";
 // The metadata holds at most this many losses, and one more with the cause kNotListed.
 inline constexpr int64_t kMaxLosses = 1000;
 
+// The cause selects the sentence that describes a loss, and lets a component recognise its own entries.
 enum class LossCause : uint8_t {
-  kUnknown,           // A newer version has written the loss.
-  kUncleanElection,   // A leader was elected although another replica may have had more records.
-  kDisksLost,         // The replicas that had all records have come back empty.
-  kDiverged,          // A follower had records that its leader lacks.
-  kLogShortened,      // The end of the log was damaged or missing at a start, and no replica had it.
-  kMissingSegment,    // No replica has a segment in the middle of the log.
-  kCorruptBatch,      // No replica has an intact copy of a batch.
+  kUnknown,           // The entry is unreadable, or a newer version has written it.
+  kIncompleteLeader,  // The replicas that had the records were damaged or absent when a leader was elected.
+  kUnconfirmed,       // The leader is probably complete, but nothing proves that.
+  kNoIntactCopy,      // A batch is corrupt or missing on every replica.
+  kSetAside,          // A broker has set aside records that the partition may lack.
   kStrayLog,          // A broker has found a log that the cluster does not use.
   kArchiveTruncated,  // A new leader lacks records that the archive has.
   kBackupTruncated,   // A new leader lacks records that the backup has.
   kPartialRestore,    // A restore has left out damaged objects.
-  kUnconfirmed,       // Replicas are lost, and the leader is probably complete, but nothing proves that.
   kLostMarker,  // A transaction was aborted because no replica has its marker, which may have been a commit.
   kNotListed,   // The entry counts the losses for which the metadata had no room.
 };
@@ -61,14 +61,6 @@ struct Loss {
   int64_t time_ms = 0;  // The Unix time at which the loss was found.
 
   // Only the controller sets the remaining fields.
-  struct RestorePoint {
-    int64_t sequence = -1;  // It is -1 if no point has the records.
-    int64_t time_ms = 0;
-    int64_t end_offset = -1;  // The point has the lost records below this offset.
-    bool operator==(const RestorePoint&) const = default;
-  };
-  // The last restore point that has the records. It is unset without a backup, and until the backup was searched.
-  std::optional<RestorePoint> restore_point = {};
   int64_t count = 1;            // The number of losses that the entry stands for. See kNotListed.
   int64_t acknowledged_ms = 0;  // The Unix time of the acknowledgement, or 0.
   std::string id = {};          // The key in the metadata. It is empty unless the loss was read from there.
@@ -76,14 +68,32 @@ struct Loss {
   bool acknowledged() const { return acknowledged_ms > 0; }
   // Returns true if `set_aside` is a directory on `broker`.
   bool has_directory() const { return !set_aside.empty() && cause != LossCause::kArchiveTruncated; }
+  // Returns true if the records are known to have been committed. Otherwise, the loss is only possible.
+  bool is_certain() const {
+    return end_offset >= 0 && cause != LossCause::kSetAside && cause != LossCause::kLostMarker;
+  }
   // Returns true if the loss begins at the end of an elected log. The bucket may have further records, so a repeated
   // report can raise the first offset.
   bool can_be_narrowed() const {
-    return cause == LossCause::kUncleanElection || cause == LossCause::kDisksLost ||
-           cause == LossCause::kUnconfirmed;
+    return end_offset < 0 && (cause == LossCause::kIncompleteLeader || cause == LossCause::kUnconfirmed);
   }
   bool operator==(const Loss&) const = default;
 };
+
+// The entries of one partition, which people see and acknowledge as one loss.
+struct MergedLoss {
+  // The id changes whenever an entry is added, so that an acknowledgement covers only what its sender has seen.
+  std::string id;
+  bool is_certain = false;  // True if that is so for some entry.
+  // These offsets enclose those of all entries. Either is -1 if it is unknown.
+  int64_t first_offset = -1;
+  int64_t end_offset = -1;
+  std::vector<Loss> entries;  // There is at least one. The oldest is first, and kSetAside comes last.
+};
+
+// Merges the entries of each partition, but never an acknowledged one with another. The certain losses come first, and
+// those that are unconfirmed or only counted come last.
+std::vector<MergedLoss> MergeLosses(std::vector<Loss> losses);
 
 // Reports a loss that a broker has found. It is thread-safe, does not block, and may be called in a lane. It ignores
 // a loss that is already known. The receiver fills in `broker`, and `time_ms` if that is 0.
@@ -107,8 +117,10 @@ std::string FormatLoss(const Loss& loss);
 // Accepts any text, so that an unreadable entry still counts as a loss. Such a loss has only its id.
 Loss ParseLoss(std::string_view text, std::string_view id = {});
 
-// Returns a stable name, such as "unclean-election".
+// Returns a stable name, such as "incomplete-leader".
 std::string_view LossCauseName(LossCause cause);
+// Returns "certain" or "possible".
+inline std::string_view LossKindName(bool is_certain) { return is_certain ? "certain" : "possible"; }
 // Returns "21 to 39", "from 21 on", "up to 39" or "unknown".
 std::string LostOffsetsText(const Loss& loss);
 // Returns sentences for people that contain all facts except the id.

@@ -11,14 +11,13 @@ namespace dohle::kafka {
 namespace {
 
 Loss SetAsideOrders() {
-  return {"orders", Uuid(1, 2), 3, LossCause::kDiverged, 21, 40, 5, 2, "/my data/100%\xff/orders-3.0-stray",
-          1000};
+  return {"orders", Uuid(1, 2), 3, LossCause::kIncompleteLeader,         21,
+          40,       5,          2, "/my data/100%\xff/orders-3.0-stray", 1000};
 }
 
 TEST(LossTest, TheTextKeepsAllFields) {
   Loss loss = SetAsideOrders();
   EXPECT_EQ(ParseLoss(FormatLoss(loss)), loss);
-  loss.restore_point = Loss::RestorePoint{7, 900, 30};
   loss.count = 4;
   loss.acknowledged_ms = 2000;
   EXPECT_EQ(ParseLoss(FormatLoss(loss)), loss);
@@ -67,18 +66,52 @@ TEST(LossTest, TheSizeIsBoundedAndTheIdSurvivesTheLimit) {
 
 TEST(LossTest, RepeatedReportsHaveOneIdUnlessTheyNameAnotherDirectory) {
   Loss first = SetAsideOrders(), second = first;
-  ++second.time_ms;
+  ++second.broker;
   EXPECT_NE(LossIdOf(first), LossIdOf(second));
   first.set_aside = second.set_aside = "";
-  ++second.broker;
+  ++second.time_ms;
   ++second.first_offset;
   EXPECT_EQ(LossIdOf(first), LossIdOf(second));
 }
 
 TEST(LossTest, TheDescriptionSaysWhatIsUnknown) {
-  EXPECT_EQ(DescribeLoss({.topic = "a", .partition = 0, .cause = LossCause::kUncleanElection}),
-            "At 1970-01-01T00:00:00Z, a-0 may have lost records at unknown offsets, because a leader was "
-            "elected that may lack them.");
+  EXPECT_EQ(
+      DescribeLoss({.topic = "a", .partition = 0, .cause = LossCause::kIncompleteLeader}),
+      "At 1970-01-01T00:00:00Z, a-0 may have lost records at unknown offsets, because the replicas that "
+      "had them were damaged or absent when a leader was elected.");
+}
+
+TEST(LossTest, TheEntriesOfAPartitionAreOneLoss) {
+  const Loss possible{
+      .topic = "a", .partition = 0, .cause = LossCause::kUnconfirmed, .first_offset = 9, .id = "1"};
+  const Loss place{.topic = "a",
+                   .partition = 0,
+                   .cause = LossCause::kSetAside,
+                   .first_offset = 0,
+                   .end_offset = 20,
+                   .id = "2"};
+  Loss certain{.topic = "b",
+               .partition = 0,
+               .cause = LossCause::kNoIntactCopy,
+               .first_offset = 3,
+               .end_offset = 5,
+               .id = "3"};
+  std::vector<MergedLoss> merged = MergeLosses({place, possible, certain});
+  ASSERT_EQ(merged.size(), 2u);
+  EXPECT_TRUE(merged[0].is_certain && merged[0].id == "3");
+  EXPECT_EQ(merged[1].entries, (std::vector{possible, place}));
+  EXPECT_EQ(std::tuple(merged[1].is_certain, merged[1].first_offset, merged[1].end_offset),
+            std::tuple(false, 9, -1));
+
+  const std::string earlier_id = merged[1].id;
+  certain.topic = "a";
+  merged = MergeLosses({place, possible, certain});
+  ASSERT_EQ(merged.size(), 1u);
+  EXPECT_EQ(std::tuple(merged[0].is_certain, merged[0].first_offset, merged[0].end_offset),
+            std::tuple(true, 3, -1));
+  EXPECT_NE(merged[0].id, earlier_id);
+  certain.acknowledged_ms = 1;
+  EXPECT_EQ(MergeLosses({place, possible, certain}).size(), 2u);
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 """Follows the runbook DohleRecordsLost, with and without a backup."""
 
+from datetime import UTC, datetime
+
 from backup.backup_cluster import BackupCluster, backup_to
 from harness.object_stores import Directory
 from harness.scenario import check, contains, equal, eventually
@@ -40,10 +42,7 @@ def test_the_restore_point_brings_back_a_missing_segment(tmp_path):
         eventually(lambda: "Repaired the segment" in node.log_path.read_text(), "the segment is given up")
         node.overrides["dohle.backup.enable"] = "true"
         cluster.restart(node)
-        (loss,) = eventually(
-            lambda: [loss for loss in dohle.json("cluster", "losses") if loss["restore_point"]],
-            "the loss has a restore point",
-        )
+        (loss,) = eventually(lambda: dohle.json("cluster", "losses"), "the loss is listed")
         equal((4, 7), (loss["first_offset"], loss["last_offset"]), "the offsets")
         words = {
             "TOPIC": "orders",
@@ -51,7 +50,7 @@ def test_the_restore_point_brings_back_a_missing_segment(tmp_path):
             "PARTITION": 0,
             "FIRST": loss["first_offset"],
             "COUNT": loss["last_offset"] - loss["first_offset"] + 1,
-            "POINT": loss["restore_point"],
+            "TIME": datetime.fromtimestamp(loss["time"] // 1000, UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
             "ID": loss["id"],
         }
         dohle.run_page(RUNBOOK, "cluster losses|backup restore|topic consume|acknowledge-loss", words)
@@ -70,15 +69,14 @@ def test_records_that_are_set_aside_stay_until_an_administrator_acknowledges_the
         dohle = cluster.start().dohle
 
         def reported():
-            losses = dohle.json("cluster", "losses")
-            return len(losses) == 3 and losses
+            return [loss for loss in dohle.json("cluster", "losses") if len(loss["set_aside"]) == 3]
 
-        losses = eventually(reported, "each replica has reported its directory")
-        equal({(4, 11)}, {(loss["first_offset"], loss["last_offset"]) for loss in losses}, "the offsets")
-        contains(dohle("cluster", "health", code=1), "orders-0 lost the records", "the health")
-        eventually(lambda: cluster.samples("dohle_losses") == [3, 3, 3], "every node reports the losses")
+        (loss,) = eventually(reported, "each replica has reported its directory")
+        equal((4, None), (loss["first_offset"], loss["last_offset"]), "the offsets")
+        contains(dohle("cluster", "health", code=1), "orders-0 may have lost the records", "the health")
+        eventually(lambda: cluster.samples("dohle_losses") == [1, 1, 1], "every node reports the loss")
         check(cluster.samples("dohle_partition_losses", 'topic="orders"'), "no metric names the partition")
-        words = {"DIRECTORY": losses[0]["set_aside"], "ID": losses[0]["id"]}
+        words = {"DIRECTORY": loss["set_aside"][0], "ID": loss["id"]}
         contains(dohle.run_page(RUNBOOK, "log dump", words)[0].out, "0000011", "the last record")
 
         dohle("user", "set-password", "reader", stdin="secret\n")
@@ -86,17 +84,10 @@ def test_records_that_are_set_aside_stay_until_an_administrator_acknowledges_the
             "acl", "create", "--principal=User:reader", "--operation=describe_configs", "--cluster-resource"
         )
         reader = cluster.login("reader", "secret")
-        equal(3, len(reader.json("cluster", "losses")), "the losses that a reader sees")
+        equal(1, len(reader.json("cluster", "losses")), "the losses that a reader sees")
         reader.run("cluster", "acknowledge-loss", "--all", "--yes", code=4)
-
-        def expiring():
-            return sum(len(list(node.data.glob("*-stray/dohle-settled"))) for node in cluster.brokers())
-
-        equal(0, expiring(), "the directories that can expire")
-        dohle.run_page(RUNBOOK, "acknowledge-loss", words)
-        eventually(lambda: expiring() == 1, "the acknowledged directory can expire")
         dohle.run("cluster", "health", code=1)
-        dohle("cluster", "acknowledge-loss", "--all", "--yes")
+        dohle.run_page(RUNBOOK, "acknowledge-loss", words)
         eventually(lambda: dohle("cluster", "health"), "the cluster is healthy")
         equal([0, 0, 0], cluster.samples("dohle_losses"), "the metric")
 

@@ -156,7 +156,6 @@ def test_records_that_were_set_aside_do_not_keep_a_volume_full(cluster, free_spa
         stray = node.data / f"bulk-0.{'0' * 32}-stray"
         stray.mkdir()
         (stray / "dohle-set-aside").touch()
-        (stray / "dohle-settled").touch()
         (stray / f"{0:020}.log").write_bytes(bytes(44 << 20))
     fill(cluster)
     free_space(cluster)

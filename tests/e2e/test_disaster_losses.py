@@ -67,7 +67,7 @@ def test_lost_partitions_are_listed_before_a_recovery_and_reported_until_acknowl
 
     advice = re.search(r"`kubectl dohle (.*?)`", world.degraded("RecordsLost"))[1].split()
     eventually(
-        lambda: dohle(*advice).count("disks-lost") == 2, "both losses are listed", deadlines.CHANGE_SEEN, 1
+        lambda: dohle(*advice).count(" possible ") == 2, "both losses are listed", deadlines.CHANGE_SEEN, 1
     )
     disaster.recovered(world)
     contains(condition(world.get("Cluster", CLUSTER), "RecordsLost")["message"], "single-", "the condition")

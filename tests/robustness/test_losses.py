@@ -22,11 +22,11 @@ def dohle(cluster, tmp_path):
 
 
 def await_losses(dohle, *expected):
-    """Waits until the losses have exactly these topics, causes and offsets, and returns them."""
+    """Waits until the losses have exactly these topics, kinds and offsets, and returns them."""
 
     def listed():
         losses = dohle.json("cluster", "losses")
-        found = {(row["topic"], row["cause"], row["first_offset"], row["last_offset"]) for row in losses}
+        found = {(row["topic"], row["kind"], row["first_offset"], row["last_offset"]) for row in losses}
         equal(set(expected), found, "the losses")
         return losses
 
@@ -73,7 +73,7 @@ def test_a_crash_with_damage_and_a_replaced_disk_is_no_loss(cluster, dohle):
     replace_disk(first)
     flip(segments(second)[0], 3 * batch_bytes(segments(second)[0]) - 1)
     await_verdicts(cluster.start())
-    check(list(second.data.glob("orders-0.*-stray/dohle-settled")), "the directory cannot expire")
+    check(list(second.data.glob("orders-0.*-stray/dohle-set-aside")), "the directory cannot expire")
     equal([], dohle.json("cluster", "losses"), "the losses")
 
 
@@ -121,22 +121,28 @@ def test_a_replaced_disk_loses_only_the_partitions_without_another_replica(clust
     node.stop()
     replace_disk(node)
     node.start()
-    await_losses(dohle, ("orders", "disks-lost", 0, None))
+    await_losses(dohle, ("orders", "possible", 0, None))
 
 
 def test_an_unclean_election_is_reported_and_so_are_the_records_that_return(cluster, dohle):
     crash_and_start_empty_replicas(cluster)
     dohle("cluster", "elect", "--unclean", "--yes")
-    election = ("orders", "unclean-election", 0, None)
-    await_losses(dohle, election)
+    await_losses(dohle, ("orders", "possible", 0, None))
     late = cluster.brokers()[-1]
     late.start()
-    await_losses(dohle, election, ("orders", "diverged", 0, 11))
+
+    def await_directory():
+        (loss,) = dohle.json("cluster", "losses")
+        equal(1, len(loss["set_aside"]), "the number of directories")
+        contains(loss["causes"][-1], "the offsets 0 to 11", "the last cause")
+        return loss
+
+    loss = eventually(await_directory, "the loss names the records that were set aside", 90)
     late.kill()
     replace_disk(late)
     late.start()
     cluster.await_whole()
-    await_losses(dohle, election, ("orders", "diverged", 0, 11))
+    equal([loss], dohle.json("cluster", "losses"), "the losses")
     contains(dohle("cluster", "health", code=1), "orders-0", "the health")
     dohle("cluster", "acknowledge-loss", "--topic=orders", "--yes")
     equal([], dohle.json("cluster", "losses"), "the losses")
@@ -150,7 +156,7 @@ def test_a_missing_segment_is_reported_once(cluster, dohle):
     segments(node)[1].unlink()
     remaining = {path: path.read_bytes() for path in segments(node)}
     node.start()
-    await_losses(dohle, ("orders", "missing-segment", 4, 7))
+    await_losses(dohle, ("orders", "certain", 4, 7))
     eventually(lambda: "Repaired the segment at offset 4" in node.log_path.read_text(), "the gap is closed")
     dohle("cluster", "acknowledge-loss", "--all", "--yes")
     cluster.restart(node)
@@ -166,7 +172,7 @@ def test_a_corrupt_batch_is_reported_once(cluster, dohle):
     path = segments(node)[0]
     flip(path, batch_bytes(path) + 100)
     cluster.restart(node)
-    await_losses(dohle, ("orders", "corrupt-batch", 1, 1))
+    await_losses(dohle, ("orders", "certain", 1, 1))
     cluster.restart(node)
     cluster.await_whole()
     equal(1, len(dohle.json("cluster", "losses")), "the number of losses")

@@ -385,8 +385,8 @@ def test_a_later_commit_does_not_commit_a_transaction_that_lost_its_marker(
 
     def reported():
         losses = cluster.dohle.json("cluster", "losses")
-        found = [(row["topic"], row["cause"], row["first_offset"], row["last_offset"]) for row in losses]
-        equal([("orders", "lost-marker", 0, 0)] if aborted else [], found, "the losses")
+        found = [(row["topic"], row["kind"], row["first_offset"], row["last_offset"]) for row in losses]
+        equal([("orders", "possible", 0, 0)] if aborted else [], found, "the losses")
         return True
 
     eventually(reported, "only an aborted transaction is reported as a loss")

@@ -5,11 +5,3 @@ dohle_library(broker_archive_history PROFILE broker_compact
 dohle_test(broker_archive_history_test
   SRCS history_test.cc
   DEPS broker_archive_history env_sim object_store_sim)
-
-dohle_library(broker_archive_loss_points PROFILE broker_compact
-  SRCS loss_points.cc
-  DEPS broker_archive_history)
-
-dohle_test(broker_archive_loss_points_test
-  SRCS loss_points_test.cc
-  DEPS broker_archive_loss_points)

@@ -542,7 +542,7 @@ class InterruptedRefillTest : public RefillTest, public CatalogClient, public re
     return partition->local_log().log().compaction().removed_end;
   }
 
-  const kafka::Loss skip_{"t", kId.topic_id, 0, kafka::LossCause::kMissingSegment, 0, 1};
+  const kafka::Loss skip_{"t", kId.topic_id, 0, kafka::LossCause::kNoIntactCopy, 0, 1};
   std::vector<kafka::Loss> stored_;
   std::vector<kafka::Loss> pending_;
   int record_calls_ = 0;

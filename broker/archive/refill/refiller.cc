@@ -85,20 +85,21 @@ env::Task<Status> ReportLossesOfRefill(const RefillJob& job, const RefillerOptio
   const kafka::Loss loss{.topic = job.name.topic,
                          .topic_id = job.id.topic_id,
                          .partition = job.id.index.value(),
-                         .cause = kafka::LossCause::kLogShortened,
+                         .cause = kafka::LossCause::kIncompleteLeader,
                          .first_offset = progress.recovered_end.value(),
                          .leader_epoch = job.leader_epoch.value() - 1};
   co_return co_await options.losses->Record(loss);
 }
 
-// A skip must be durable before it takes effect, because a later job would continue behind it without noticing it.
+// Records that the offsets [first, end) are lost. Call this before appending the records that follow them. After a crash,
+// the next refill starts at the end of the log, and would never see the gap.
 env::Task<Status> RecordSkip(const RefillJob& job, replica::LossRecorder* recorder, Offset first,
                              Offset end) {
   DOHLE_CHECK(first < end);
   const kafka::Loss loss{.topic = job.name.topic,
                          .topic_id = job.id.topic_id,
                          .partition = job.id.index.value(),
-                         .cause = kafka::LossCause::kMissingSegment,
+                         .cause = kafka::LossCause::kNoIntactCopy,
                          .first_offset = first.value(),
                          .end_offset = end.value()};
   if (recorder != nullptr) DOHLE_CO_RETURN_IF_ERROR(co_await recorder->Record(loss));
@@ -114,7 +115,7 @@ void RecallSkips(RefillJob& job, const RefillerOptions& options) {
   for (kafka::Loss& pending : options.losses->PendingLosses(job.id.topic_id, job.id.index))
     losses.push_back(std::move(pending));
   for (const kafka::Loss& loss : losses) {
-    if (loss.cause == kafka::LossCause::kMissingSegment && !loss.acknowledged())
+    if (loss.cause == kafka::LossCause::kNoIntactCopy && !loss.has_directory() && !loss.acknowledged())
       job.progress.skipped.emplace_back(Offset(loss.first_offset), Offset(loss.end_offset));
   }
 }

@@ -205,9 +205,9 @@ struct Copier::Driver {
           job = std::make_shared<CopyJob>(TopicPartition{topic.name, index}, id, partition.leader_epoch);
           for (const kafka::Loss& loss : metadata::LossesOf(image, id, index)) {
             if (loss.time_ms < mirror->complete_ms) continue;
-            job->outdated |= loss.cause == kafka::LossCause::kUncleanElection ||
-                             loss.cause == kafka::LossCause::kDisksLost;
-            job->may_lack_tail |= loss.cause == kafka::LossCause::kUnconfirmed;
+            // Without a comparison of the logs, the controller may have elected one that is arbitrarily old.
+            job->outdated |= loss.cause == kafka::LossCause::kIncompleteLeader && loss.broker < 0;
+            job->may_lack_tail |= loss.can_be_narrowed();
           }
         }
         const std::shared_ptr<const Mirror> previous = std::exchange(job->mirror, mirror);

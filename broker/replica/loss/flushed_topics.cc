@@ -25,7 +25,7 @@ std::string FlushedTopics::Format() const {
   return text;
 }
 
-bool FlushedTopics::Update(const PartitionRegistry& partitions, int64_t now_ms, bool may_add) {
+void FlushedTopics::Update(const PartitionRegistry& partitions, int64_t now_ms, bool may_add) {
   std::map<TopicId, int64_t> seen_ms;
   std::set<TopicId> unflushed;
   const auto has_setting = [](const Partition& partition) { return partition.config()->flush_messages == 1; };
@@ -41,8 +41,7 @@ bool FlushedTopics::Update(const PartitionRegistry& partitions, int64_t now_ms, 
   }
   DOHLE_CHECK(may_add || flushed.size() <= flushed_.size());
   first_seen_ms_ = std::move(seen_ms);
-  flushed_.swap(flushed);
-  return flushed != flushed_;
+  flushed_ = std::move(flushed);
 }
 
 }  // namespace dohle::replica

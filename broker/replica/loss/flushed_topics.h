@@ -24,8 +24,8 @@ class FlushedTopics {
   bool Contains(const TopicId& topic) const { return flushed_.contains(ToString(topic)); }
 
   // Removes the topics that no longer have the setting. If `may_add` is true, it adds those that have it once their
-  // earlier records are flushed. `now_ms` is the wall time. Returns true if the list has changed.
-  bool Update(const PartitionRegistry& partitions, int64_t now_ms, bool may_add);
+  // earlier records are flushed. `now_ms` is the wall time.
+  void Update(const PartitionRegistry& partitions, int64_t now_ms, bool may_add);
 
  private:
   std::set<std::string> flushed_;             // The ids of the topics.

@@ -41,15 +41,18 @@ class LossWatcherTest : public ReplicaSetTest {
   }
   std::string Check() {
     losses_ = Run(watcher_->Check());
+    std::ranges::sort(losses_, {}, &kafka::Loss::first_offset);
     std::string text;
     for (const kafka::Loss& loss : losses_)
       text += fmt::format("{} {};", LossCauseName(loss.cause), LostOffsetsText(loss));
     return text;
   }
-  void Store(const kafka::Loss& loss) {
+  void Store(const std::vector<kafka::Loss>& losses) {
+    metadata::ConfigMap entries;
+    for (const kafka::Loss& loss : losses) entries[LossIdOf(loss)] = FormatLoss(loss);
     image_->configs.by_resource.Set(
         metadata::ConfigsImage::Key(metadata::ConfigResourceType::kUserRegistry, kafka::kLossesResourceName),
-        {{LossIdOf(loss), FormatLoss(loss)}});
+        entries);
     Tell();
   }
   env::FileSystem& files() { return directory_.file_system(); }
@@ -99,7 +102,7 @@ TEST_F(LossWatcherTest, APowerFailureIsRememberedAcrossRestarts) {
     return logs[0].was_in_sync && !logs[0].lost_power;
   };
   const auto reboot = [&] {
-    ASSERT_TRUE(files().WriteFileAtomically(env::JoinPath(Path(), kSuspicionsFile), "# boot earlier\n").ok());
+    ASSERT_TRUE(files().WriteFileAtomically(env::JoinPath(Path(), kFindingsFile), "# boot earlier\n").ok());
   };
   Restart(reboot);
   EXPECT_TRUE(is_confirmed()) << "the shutdown was clean";
@@ -117,7 +120,7 @@ TEST_F(LossWatcherTest, ADiskThatIsFormattedAgainWithTheSameIdIsALoss) {
     ASSERT_TRUE(files().RemoveRecursively(Path()).ok());
     ASSERT_TRUE(storage::FormatLogDirectory(files(), Path(), {"cluster", kSelf, kFirstDirectory}, 0).ok());
   });
-  EXPECT_EQ(Check(), "disks-lost from 0 on;");
+  EXPECT_EQ(Check(), "incomplete-leader from 0 on;");
 }
 
 TEST_F(LossWatcherTest, AnEmptiedReplicaThatACancelledMoveLeavesAloneIsALoss) {
@@ -128,22 +131,22 @@ TEST_F(LossWatcherTest, AnEmptiedReplicaThatACancelledMoveLeavesAloneIsALoss) {
     Change(0).directories.push_back(kUnassignedDirectory);
     Change(0).leader_recovery_state = metadata::LeaderRecoveryState::kRecovering;
   });
-  EXPECT_EQ(Check(), "disks-lost from 0 on;");
+  EXPECT_EQ(Check(), "incomplete-leader from 0 on;");
 }
 
 TEST_F(LossWatcherTest, RecordsStayAsideUntilTheirLossIsAcknowledged) {
   CrashWithADamagedSecondBatch();
-  ASSERT_EQ(Check(), "log-shortened 3 to 8;");
+  ASSERT_EQ(Check(), "incomplete-leader from 3 on;");
   kafka::Loss loss = losses_[0];
   Restart([] {});
-  EXPECT_EQ(Check(), "log-shortened 3 to 8;");
+  EXPECT_EQ(Check(), "incomplete-leader from 3 on;");
   EXPECT_EQ(losses_, std::vector{loss});
-  Store(loss);
-  Restart([&] { ASSERT_TRUE(files().Remove(env::JoinPath(Path(), kSuspicionsFile)).ok()); });
+  Store({loss});
+  Restart([&] { ASSERT_TRUE(files().Remove(env::JoinPath(Path(), kFindingsFile)).ok()); });
   EXPECT_EQ(Check(), "");
   EXPECT_TRUE(KeepsDirectory());
   loss.acknowledged_ms = 1;
-  Store(loss);
+  Store({loss});
   EXPECT_EQ(Check(), "");
   EXPECT_FALSE(KeepsDirectory());
 }
@@ -151,9 +154,10 @@ TEST_F(LossWatcherTest, RecordsStayAsideUntilTheirLossIsAcknowledged) {
 TEST_F(LossWatcherTest, AFindingIsUnreportedUntilTheMetadataHasIt) {
   CrashWithADamagedSecondBatch();
   EXPECT_GT(Run(watcher_->CountUnreported()), 0);
-  ASSERT_EQ(Check(), "log-shortened 3 to 8;");
+  ASSERT_EQ(Check(), "incomplete-leader from 3 on;");
   EXPECT_EQ(Run(watcher_->CountUnreported()), 1);
-  Store(losses_[0]);
+  Store(losses_);
+  EXPECT_EQ(Check(), "");
   EXPECT_EQ(Run(watcher_->CountUnreported()), 0);
 }
 
@@ -165,7 +169,7 @@ TEST_F(LossWatcherTest, AProducerContinuesAfterItsLostBatch) {
   ASSERT_TRUE(Produce(1).ok());
   Restart([&] { ASSERT_TRUE(files().WriteFileAtomically(path, kept).ok()); });
   EXPECT_EQ(Produce(2), OkStatus());
-  EXPECT_EQ(Check(), "log-shortened 10 to 10;");
+  EXPECT_EQ(Check(), "incomplete-leader 10 to 10;");
 }
 
 TEST_F(LossWatcherTest, ACrashWithoutALossKeepsTheSequenceNumbers) {
@@ -178,7 +182,7 @@ TEST_F(LossWatcherTest, ACrashWithoutALossKeepsTheSequenceNumbers) {
 
 TEST_F(LossWatcherTest, TheManifestRevealsAMissingLog) {
   Restart([&] { ASSERT_TRUE(files().RemoveRecursively(Path() + "/t-0").ok()); });
-  EXPECT_EQ(Check(), "log-shortened 0 to 8;");
+  EXPECT_EQ(Check(), "incomplete-leader 0 to 8;");
 }
 
 TEST_F(LossWatcherTest, AReplacedDiskIsRememberedAfterTheMetadataHasTheNewOne) {
@@ -190,15 +194,14 @@ TEST_F(LossWatcherTest, AReplacedDiskIsRememberedAfterTheMetadataHasTheNewOne) {
   Restart([] {});
   std::vector<LeaderlessLogs::Description> logs{{.topic_id = kTopic}};
   watcher_->Annotate(logs);
-  EXPECT_TRUE(logs[0].emptied);
-  EXPECT_EQ(Check(), "disks-lost from 0 on;");
+  EXPECT_TRUE(logs[0].incomplete);
+  EXPECT_EQ(Check(), "incomplete-leader from 0 on;");
 }
 
 TEST_F(LossWatcherTest, TheLogOfATopicThatWasDeletedMeanwhileIsNoLoss) {
   Register(Uuid(1, 1));
   image_->cluster.brokers.FindMutable(kSelf)->epoch = BrokerEpoch(5);
   Restart([&] { Delete(kTopic, "t"); });
-  EXPECT_TRUE(KeepsDirectory()) << "the log has not been judged yet";
   EXPECT_GT(storage::MeasureStrayDirectories(files(), Path()), 0);
   EXPECT_EQ(Check(), "");
   EXPECT_FALSE(KeepsDirectory());
@@ -209,12 +212,11 @@ TEST_F(LossWatcherTest, TheCopyOfAReassignedReplicaIsNoLoss) {
   const std::string copy = Path() + "/t-1." + std::string(32, '0') + "-stray";
   Assign(1, {NodeId(9)}, NodeId(9));
   Restart([&] {
-    ASSERT_TRUE(files().CreateDirectories(copy).ok() && storage::MarkSetAside(files(), copy).ok());
+    ASSERT_TRUE(files().CreateDirectories(copy).ok() && storage::DescribeSetAside(files(), copy, {}).ok());
     const std::string records = *files().ReadFileToString(SegmentPath());
     ASSERT_TRUE(files().WriteFileAtomically(copy + "/00000000000000000000.log", records).ok());
   });
   EXPECT_EQ(Check(), "");
-  EXPECT_TRUE(files().Exists(env::JoinPath(copy, storage::kSettledFile)));
 }
 
 TEST_F(LossWatcherTest, ALogThatTheRecoveredMetadataLacksIsALoss) {
@@ -222,18 +224,18 @@ TEST_F(LossWatcherTest, ALogThatTheRecoveredMetadataLacksIsALoss) {
   Restart([&] { Delete(kTopic, "t"); });
   ASSERT_EQ(Check(), "stray-log 0 to 8;");
   kafka::Loss loss = losses_.front();
-  Store(loss);
+  Store({loss});
   EXPECT_EQ(Check(), "");
   EXPECT_TRUE(KeepsDirectory());
   loss.acknowledged_ms = 1;
-  Store(loss);
+  Store({loss});
   EXPECT_EQ(Check(), "");
   EXPECT_FALSE(KeepsDirectory());
 }
 
 TEST_F(LossWatcherTest, EvidenceMustBeDurableInTheLogDirectoryOfItsReplica) {
   // A directory in the place of the temporary file makes each write fail.
-  const std::string obstacle = std::string(kSuspicionsFile) + ".tmp";
+  const std::string obstacle = std::string(kFindingsFile) + ".tmp";
   Restart([&] {
     AddDirectory();
     const std::string bytes = *files().ReadFileToString(SegmentPath());
@@ -241,7 +243,7 @@ TEST_F(LossWatcherTest, EvidenceMustBeDurableInTheLogDirectoryOfItsReplica) {
   });
   ASSERT_TRUE(files().CreateDirectories(env::JoinPath(Path(), obstacle)).ok());
   ASSERT_TRUE(files().CreateDirectories(env::JoinPath(SecondPath(), obstacle)).ok());
-  const kafka::Loss loss{"t", kTopic, 0, kafka::LossCause::kMissingSegment, 0, 3};
+  const kafka::Loss loss{"t", kTopic, 0, kafka::LossCause::kNoIntactCopy, 0, 3};
   EXPECT_FALSE(Run(watcher_->Record(loss)).ok());
   EXPECT_FALSE(Run(watcher_->JudgesLostEnd(kTopic, PartitionIndex(0))).ok());
   ASSERT_TRUE(files().RemoveRecursively(env::JoinPath(Path(), obstacle)).ok());
@@ -251,12 +253,12 @@ TEST_F(LossWatcherTest, EvidenceMustBeDurableInTheLogDirectoryOfItsReplica) {
 
 TEST_F(LossWatcherTest, ARecordedLossSurvivesAnImmediateCrash) {
   Restart([] {});
-  const kafka::Loss loss{"t", kTopic, 0, kafka::LossCause::kMissingSegment, 3, 6};
+  const kafka::Loss loss{"t", kTopic, 0, kafka::LossCause::kNoIntactCopy, 3, 6};
   ASSERT_EQ(Run(watcher_->Record(loss)), OkStatus());
   closes_logs_ = false;
   Restart([] {});
   EXPECT_EQ(watcher_->PendingLosses(kTopic, PartitionIndex(0)).size(), 1u);
-  EXPECT_EQ(Check(), "missing-segment 3 to 5;");
+  EXPECT_EQ(Check(), "no-intact-copy 3 to 5;");
 }
 
 }  // namespace

@@ -262,7 +262,9 @@ Status ReplicaFollower::RemoveRecords(Offset from, absl::FunctionRef<Status()> r
   storage::Log& log = local_.log();
   const Offset first = std::max(from, log.local_start_offset());
   if (first >= std::max(local_.high_watermark(), unconfirmed_end_)) return remove();
-  return storage::SetAsideAndTruncate(log, from, local_.high_watermark(), remove);
+  using enum storage::SetAsideDescriptor::Origin;
+  return storage::SetAsideAndTruncate(log, from, first < local_.high_watermark() ? kDiverged : kCutOff,
+                                      remove);
 }
 
 env::Task<Status> ReplicaFollower::TruncateToDiverging(LeaderEpoch leader_epoch,
@@ -306,12 +308,15 @@ env::Task<Status> ReplicaFollower::StartAfter(LeaderEpoch leader_epoch, const st
       // implies a listed loss.
       const bool has_uploads =
           !diverged && !prefix.empty() && log.size_bytes() > 0 && log.log_end_offset() > prefix.start_offset;
-      const bool unverified = has_uploads && (storage::HoldsUnusableUpload(log).value_or(false) ||
-                                              role_.context().has_loss_since(
-                                                  topic_id_, local_.name().partition, log.latest_epoch()));
-      DOHLE_RETURN_IF_ERROR(unverified ? storage::SetAsideAndTruncate(log, /*from=*/kNoOffset,
-                                                                      /*high_watermark=*/kNoOffset, remove)
-                                       : RemoveRecords(diverged ? Offset(0) : prefix.end_offset, remove));
+      using enum storage::SetAsideDescriptor::Origin;
+      const bool unusable = has_uploads && storage::HoldsUnusableUpload(log).value_or(false);
+      const bool unverified =
+          unusable || (has_uploads && role_.context().has_loss_since(topic_id_, local_.name().partition,
+                                                                     log.latest_epoch()));
+      DOHLE_RETURN_IF_ERROR(
+          unverified ? storage::SetAsideAndTruncate(log, /*from=*/kNoOffset,
+                                                    unusable ? kUnusableObject : kPrecaution, remove)
+                     : RemoveRecords(diverged ? Offset(0) : prefix.end_offset, remove));
     }
     started_in_ = leader_epoch;
     return OkStatus();

@@ -53,9 +53,10 @@ TEST_F(ReplicaFollowerTest, SetsCommittedRecordsAside) {
     EXPECT_EQ(Run(follower->follower().Position()).fetch_offset, Offset(offset));
     EXPECT_EQ(Segments("t-0") + Segments("-stray"), all);
   }
-  const auto unsettled = storage::ListUnsettledDirectories(node_.env().file_system, "/data-2");
-  ASSERT_EQ(unsettled->size(), 3u);
-  EXPECT_TRUE(std::ranges::all_of(*unsettled, &storage::StrayDirectory::marked));
+  const auto directories = storage::ListStrayDirectories(node_.env().file_system, "/data-2");
+  ASSERT_EQ(directories->size(), 3u);
+  for (const storage::StrayDirectory& directory : *directories)
+    EXPECT_EQ(directory.descriptor.value().origin, storage::SetAsideDescriptor::Origin::kDiverged);
 }
 
 TEST_F(ReplicaFollowerTest, SetsAsideRecordsAboveTheHighWatermarkOnlyAfterARestart) {

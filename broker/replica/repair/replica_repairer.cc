@@ -66,7 +66,7 @@ kafka::Loss LossOfOffsets(const Partition& partition, Offset first, Offset end, 
   return {.topic = partition.name().topic,
           .topic_id = partition.topic_id(),
           .partition = partition.name().partition.value(),
-          .cause = set_aside.empty() ? kafka::LossCause::kMissingSegment : kafka::LossCause::kCorruptBatch,
+          .cause = kafka::LossCause::kNoIntactCopy,
           .first_offset = first.value(),
           .end_offset = end.value(),
           .set_aside = std::move(set_aside)};

@@ -213,8 +213,9 @@ TEST_F(ReplicaRepairerTest, ALeaderGivesUpABatchOnlyIfNoReplicaCanHaveIt) {
   EXPECT_EQ(RecordCounts(), (std::vector{2, 0, 2}));
   ASSERT_EQ(losses.size(), 1u);
   EXPECT_EQ(LostOffsetsText(losses[0]), "2 to 3");
-  const auto content = storage::ReadSetAsideContent(node_.env().file_system, losses[0].set_aside).value();
-  EXPECT_TRUE(content.corrupt && content.first_offset == Offset(2) && content.end_offset == Offset(4));
+  const auto content = storage::ReadSetAsideDescriptor(node_.env().file_system, losses[0].set_aside).value();
+  EXPECT_EQ(content.origin, storage::SetAsideDescriptor::Origin::kCorrupt);
+  EXPECT_TRUE(content.first_offset == Offset(2) && content.end_offset == Offset(4));
   EXPECT_TRUE(Run(VerifyBeforeLoading(*partition_, node_.env().blocking_pool, Offset(0), 1 << 20)).ok());
 }
 
@@ -305,7 +306,7 @@ class LostSegmentTest : public ReplicaRepairerTest {
   }
   void ExpectOnlyItsRecordsLost() {
     ASSERT_EQ(recorder_.losses.size(), 1u);
-    EXPECT_EQ(recorder_.losses[0].cause, kafka::LossCause::kMissingSegment);
+    EXPECT_EQ(recorder_.losses[0].cause, kafka::LossCause::kNoIntactCopy);
     EXPECT_EQ(LostOffsetsText(recorder_.losses[0]), "1 to 2");
     Scrub();
     EXPECT_FALSE(partition_->local_log().damaged());

@@ -72,7 +72,7 @@
 {"dohle_partition_keys", kGauge, "topic,partition", "1 if a record of the partition has a key, 0 if none has, and -1 while the leader has not checked all records."},
 {"dohle_partition_late_producer", kGauge, "topic,partition,client_id", "1 for up to four producers that have sent late records in the last ten minutes. The label includes the address."},
 {"dohle_partition_late_records_total", kCounter, "topic,partition", "Records that arrived after their key had moved to a new partition, while this broker was the leader."},
-{"dohle_partition_losses", kGauge, "topic,partition,cause", "Unacknowledged losses of records in a partition. Only controllers report it."},
+{"dohle_partition_losses", kGauge, "topic,partition,kind", "Unacknowledged losses of records in a partition. The kind is certain or possible. Only controllers report it."},
 {"dohle_partition_matching_keys", kGauge, "topic,partition,partitioner", "At least this many different keys match the partitioner, or -1 if a recent key does not. It needs dohle.key.order.partitioner."},
 {"dohle_partition_producer_at_risk", kGauge, "topic,partition,client_id", "1 for up to four producers of the last ten minutes that cannot follow the pause if the topic grows in the order of its keys."},
 {"dohle_partition_readers", kGauge, "topic,partition,client_id", "The connections that are fetching the partition. It exists for a day after the topic has grown, and the label includes the address."},

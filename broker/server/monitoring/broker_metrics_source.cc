@@ -240,20 +240,23 @@ void WriteClusterCounts(const metadata::MetadataImage& image, Exposition& out) {
 // Every node reports the total, so that the alert does not depend on the controllers.
 void WriteLosses(const metadata::MetadataImage& image, bool by_partition, Exposition& out) {
   int64_t total = 0;
-  std::map<std::tuple<std::string, int32_t, kafka::LossCause>, int64_t> counts;
-  for (const kafka::Loss& loss : metadata::LossesIn(image)) {
+  std::map<std::tuple<std::string, int32_t, bool>, int64_t> counts;
+  for (const kafka::MergedLoss& merged : kafka::MergeLosses(metadata::LossesIn(image))) {
+    const kafka::Loss& loss = merged.entries.front();
     if (loss.acknowledged()) continue;
     total += loss.count;
     // The name of a stray directory can contain any bytes, which would invalidate the page.
     const bool printable = std::ranges::all_of(loss.topic, [](char c) { return c > ' ' && c <= '~'; });
-    if (loss.partition >= 0 && printable) ++counts[{loss.topic, loss.partition, loss.cause}];
+    if (loss.partition >= 0 && printable) ++counts[{loss.topic, loss.partition, merged.is_certain}];
   }
   WriteMetric(out, "dohle_losses", total);
   if (!by_partition) return;
   BeginFamily(out, "dohle_partition_losses");
   for (const auto& [key, count] : counts) {
-    const auto& [topic, partition, cause] = key;
-    out.Sample({{"topic", topic}, {"partition", std::to_string(partition)}, {"cause", LossCauseName(cause)}},
+    const auto& [topic, partition, is_certain] = key;
+    out.Sample({{"topic", topic},
+                {"partition", std::to_string(partition)},
+                {"kind", kafka::LossKindName(is_certain)}},
                count);
   }
 }

@@ -286,16 +286,15 @@ class Assessor {
     const std::string next_step =
         fmt::format("Run {}, and follow the runbook DohleRecordsLost.", Command("cluster losses"));
     int64_t described = 0, others = 0;
-    std::vector<Loss> losses = observed_.losses;
-    std::ranges::stable_partition(losses, [](const Loss& loss) {
-      return loss.cause != LossCause::kUnconfirmed && loss.cause != LossCause::kNotListed;
-    });
-    for (const Loss& loss : losses) {
-      if (loss.acknowledged()) continue;
+    for (const MergedLoss& merged : MergeLosses(observed_.losses)) {
+      const Loss& first = merged.entries.front();
+      if (first.acknowledged()) continue;
+      const auto certain = std::ranges::find_if(merged.entries, &Loss::is_certain);
       if (++described > kMaxDescribed) {
-        others += loss.count;
+        others += first.count;
       } else {
-        Add({ProblemKind::kLostRecords, DescribeLoss(loss), next_step, kNoNode, loss.count});
+        Add({ProblemKind::kLostRecords, DescribeLoss(merged.is_certain ? *certain : first), next_step,
+             kNoNode, first.count});
       }
     }
     if (others > 0)

@@ -30,6 +30,7 @@ STABLE_LABELS = {
     "operation",
     "metric",
     "cause",
+    "kind",
     "reader",
     "location",
 }

@@ -83,12 +83,15 @@ class RollbackTest : public testing::TestWithParam<bool> {
       return cluster_.bucket()->objects().contains(key) ? OkStatus() : DataLossError("{} is gone", key);
     };
     if (GetParam()) co_return exists(loss.set_aside);
-    if (!loss.restore_point || loss.restore_point->end_offset != loss.end_offset)
-      co_return DataLossError("no point has the records");
+    // The runbook restores the topic as it was at the time of the loss.
     DOHLE_CO_ASSIGN_OR_RETURN(const archive::History history,
                               co_await archive::History::Open(*store, nullptr));
-    DOHLE_CO_ASSIGN_OR_RETURN(const archive::Catalog catalog,
-                              co_await history.Load(loss.restore_point->sequence));
+    const archive::PointQuery query{
+        .time_ms = loss.time_ms, .topic = loss.topic, .allow_partial = true, .now_ms = run_.client.wall_ms()};
+    DOHLE_CO_ASSIGN_OR_RETURN(const archive::SelectedPoint selected, co_await history.Select(query));
+    DOHLE_CO_ASSIGN_OR_RETURN(const archive::Catalog catalog, co_await history.Load(selected.point.sequence));
+    if (catalog.FindBackup({run_.topic_id})->end_offset.value() != loss.end_offset)
+      co_return DataLossError("the point at the time of the loss lacks the records");
     for (const archive::Extent& extent : catalog.FindBackup({run_.topic_id})->extents)
       DOHLE_CO_RETURN_IF_ERROR(exists(archive::PackKey(extent.range.pack)));
     co_return OkStatus();
