@@ -10,7 +10,8 @@ dohle_library(product_promises PROFILE operator_unoptimised
   SRCS promises/administrator.cc promises/application.cc promises/bucket_damage.cc promises/checker.cc
     promises/commands.cc promises/copies.cc promises/fault_model.cc promises/generator.cc
     promises/key_order_checker.cc promises/key_order_generator.cc promises/keyed_producer.cc promises/link_checker.cc promises/link_generator.cc
-    promises/platform_generator.cc promises/reader.cc promises/standby.cc promises/writer.cc promises/zone_generator.cc
+    promises/platform_generator.cc promises/reader.cc promises/sequence_generator.cc promises/standby.cc
+    promises/writer.cc promises/zone_generator.cc
   DEPS product_world kafka_loss_admin link_client sim_shares)
 
 dohle_library(product_cluster PROFILE operator_unoptimised

@@ -40,6 +40,8 @@ StatusOr<ApplicationOptions> ParseApplication(std::span<const std::string> words
       options.transactional = true;
     } else if (word == "old-protocol") {
       options.old_protocol = true;
+    } else if (word == "aborted-offsets") {
+      options.aborts_offsets = true;
     } else if (word == "keyed") {
       options.keyed = true;
     } else if (word == "ordered") {
@@ -303,6 +305,9 @@ env::Task<void> Application::Transact() {
     if (succeeded && !journal_.killed() && random_.Chance(0.8)) {
       succeeded = co_await producer.Commit();
     } else if (begun) {
+      const sim::GroupPosition position{
+          {options_.topic, PartitionIndex(0)}, 1, -1, AbortedOffsetsGroup(options_.topic)};
+      if (succeeded && options_.aborts_offsets) (void)co_await producer.SendOffset("", position);
       const bool aborted = co_await producer.Abort();
       succeeded = succeeded && aborted;
     }

@@ -29,8 +29,10 @@ struct ApplicationOptions {
   std::string topic;  // This is also the name of the group.
   bool transactional = false;
   bool old_protocol = false;  // Whether the transactions use the protocol from before KIP-890.
-  bool keyed = false;         // Whether the keys repeat.
-  bool tombstones = true;     // Whether some keyed records are tombstones.
+  // Whether each transaction that is aborted first sends an offset of the group AbortedOffsetsGroup().
+  bool aborts_offsets = false;
+  bool keyed = false;      // Whether the keys repeat.
+  bool tombstones = true;  // Whether some keyed records are tombstones.
   // Whether the producers are those of keyed_producer.h. One of them is transactional if `transactional` is set.
   bool ordered = false;
   bool refuses_late_records = false;  // It must match the topic's setting.
@@ -50,6 +52,9 @@ struct ApplicationOptions {
 
 // Parses the words of the command `clients`, of which there must be at least one. Returns kInvalidArgument.
 StatusOr<ApplicationOptions> ParseApplication(std::span<const std::string> words);
+
+// Returns the group that gets only offsets which are aborted, and so must never have one.
+inline std::string AbortedOffsetsGroup(const std::string& topic) { return topic + "-aborted"; }
 
 class Application {
  public:

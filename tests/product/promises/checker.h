@@ -29,6 +29,8 @@ inline constexpr int64_t kMaxPauseMs = 30'000;
 // The longest time for which the status may claim health while a client waits. After a fault, a client can need a
 // request timeout and the timeout of a transaction to continue.
 inline constexpr int64_t kMaxUnreportedOutageMs = 90'000;
+// The longest time for which a Cluster may be Ready while a partition has fewer than min.insync.replicas.
+inline constexpr int64_t kMaxFalseReadinessMs = 45'000;
 // The tool calls a status stale after this time, so it is added to the limit above if the operator cannot write.
 inline constexpr int64_t kStaleStatusMs = 120'000;
 // The status must report a loss at most this long after a consumer could notice it in a healthy Cluster.

@@ -130,6 +130,9 @@ class Observer {
   StatusOr<std::vector<Scan>> ReadSettled(const std::string& topic);
   env::Task<void> ScanRepeatedly(std::string topic);
   env::Task<Status> MeasureLag(Scan scan);
+  env::Task<Status> CheckAbortedOffsets(std::string topic);
+  // Fails the scenario if the Cluster stays Ready while a partition has too few in-sync replicas for writes.
+  void CheckReadiness();
   // Counts the unread records again wherever the published lag is lower, because retention or compaction may have
   // removed some of them between the first count and the scrape.
   Status RecountUnreadRecords();
@@ -158,6 +161,7 @@ class Observer {
   std::vector<int64_t> restore_points_ms_;
   int restores_ = 0;
   int64_t written_back_ms_ = 0;  // It is 0 if a fault may have destroyed durable copies since then.
+  int64_t readiness_was_true_ms_ = kNever;  // The last time at which CheckReadiness() had no objection.
   size_t faults_before_ = 0;
   int64_t operator_back_ms_ = 0;  // When the operator gets the Lease again after its last crash.
   Copies copies_before_fault_;
@@ -394,9 +398,24 @@ void Observer::OnChange(const Object& before, const Object& after) {
     history_.disturbances.push_back({NowMs(), kNever, /*silences_operator=*/true});
 }
 
+void Observer::CheckReadiness() {
+  const auto is_silent = [](const FaultRecord& record) {
+    return !record.ended && SilencesOperator(record.fault);
+  };
+  const std::optional<std::string> partition = FindUnwritablePartition(model_.placement());
+  if (!partition || cluster_ == nullptr || k8s::ReadyStatus(*cluster_) != "True" ||
+      NowMs() < operator_back_ms_ || std::ranges::any_of(world_.faults(), is_silent)) {
+    readiness_was_true_ms_ = NowMs();
+  } else if (NowMs() - readiness_was_true_ms_ > kMaxFalseReadinessMs) {
+    world_.Fail(
+        fmt::format("The status hides an outage: the Cluster is Ready, but {} refuses writes.", *partition));
+  }
+}
+
 void Observer::Observe() {
   if (running_.empty()) return;
   ObserveCluster();
+  CheckReadiness();
   for (const auto& [topic, application] : running_) {
     ObserveTopic(topic);
     application->Collect();
@@ -532,6 +551,14 @@ env::Task<Status> Observer::MeasureLag(Scan scan) {
   co_return OkStatus();
 }
 
+env::Task<Status> Observer::CheckAbortedOffsets(std::string topic) {
+  const TopicPartition partition{topic, PartitionIndex(0)};
+  const StatusOr<int64_t> offset =
+      co_await sim::FetchCommitted(&client_, AbortedOffsetsGroup(topic), partition, /*require_stable=*/true);
+  if (offset.ok() && *offset < 0) co_return OkStatus();
+  co_return DataLossError("An aborted offset of {} is still in effect. {}", topic, Message(offset.status()));
+}
+
 Status Observer::CheckFinalState() {
   DOHLE_RETURN_IF_ERROR(Recover());
   for (auto& [name, group] : history_.groups) group.until_ms = NowMs();
@@ -553,6 +580,9 @@ Status Observer::CheckFinalState() {
   for (const auto& [topic, application] : running_) {
     DOHLE_ASSIGN_OR_RETURN(const std::vector<Scan> scans, ReadSettled(topic));
     history_.scans.insert(history_.scans.end(), scans.begin(), scans.end());
+    // Damage beyond the first tier can take the markers of those offsets.
+    if (application->options().aborts_offsets && model_.weakest_tier() == Tier::kFirst)
+      DOHLE_RETURN_IF_ERROR(Await([this, name = topic] { return CheckAbortedOffsets(name); }));
     const GroupKind kind = application->options().group;
     for (size_t i = 0; i < scans.size() && kind != GroupKind::kNone; ++i)
       DOHLE_RETURN_IF_ERROR(Await([this, scan = scans[i]] { return MeasureLag(scan); }));

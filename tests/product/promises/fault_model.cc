@@ -86,6 +86,14 @@ std::optional<std::string> FindPartitionThatNeeds(NodeId id, const Placement& pl
   return std::nullopt;
 }
 
+std::optional<std::string> FindUnwritablePartition(const Placement& placement) {
+  for (const auto& [name, partition] : placement.partitions) {
+    if (name.starts_with("__dohle_canary") || partition.in_sync.empty()) continue;
+    if (std::ssize(partition.in_sync) < std::min(partition.min_in_sync, partition.established)) return name;
+  }
+  return std::nullopt;
+}
+
 void FaultModel::Start() {
   if (std::exchange(started_, true)) return;
   world_.Every(absl::Seconds(1), [this] {

@@ -46,6 +46,9 @@ Tier TierOf(std::span<const Damage> damages);
 std::optional<std::string> FindPartitionThatNeeds(NodeId id, const Placement& placement,
                                                   const std::set<NodeId>& stopping);
 
+// Returns a partition that has a leader, but too few in-sync replicas for writes with acks=all. The function is pure.
+std::optional<std::string> FindUnwritablePartition(const Placement& placement);
+
 // Follows the faults and the placement of the Cluster "main". It fails the scenario if the operator stops a broker
 // without which a partition cannot stay writable, even while a fault is in effect.
 class FaultModel {
@@ -63,6 +66,8 @@ class FaultModel {
   // Forgets the damage that a healthy Cluster has certainly repaired.
   void OnHealthy();
 
+  // Returns the placement, which is at most a second old.
+  const Placement& placement() const { return placement_; }
   Tier tier() const { return TierOf(damages_); }
   // Returns the weakest tier that the scenario has had so far.
   Tier weakest_tier() const { return weakest_tier_; }

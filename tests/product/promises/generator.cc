@@ -12,6 +12,7 @@
 #include "tests/product/promises/key_order_generator.h"
 #include "tests/product/promises/link_generator.h"
 #include "tests/product/promises/platform_generator.h"
+#include "tests/product/promises/sequence_generator.h"
 #include "tests/product/promises/zone_generator.h"
 
 namespace dohle::product::promises {
@@ -670,6 +671,7 @@ DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
   if (extras.dead_letters) DrawDeadLetters(seed, drawn);
   if (extras.link) DrawLink(seed, drawn);
   if (extras.platform) DrawPlatform(seed, drawn);
+  if (extras.sequences) DrawSequence(seed, drawn);
   if (extras.first_tier) DrawFirstTier(seed, drawn);
   return drawn;
 }

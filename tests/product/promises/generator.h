@@ -29,6 +29,7 @@ struct Extras {
   bool dead_letters = true;     // Its features are "dead-letters" and "dead-copies".
   bool paced_writes = true;     // Its features are "paced-writes" and "busy-partitions".
   bool platform = true;         // It has one feature for each behaviour of Kubernetes that it draws.
+  bool sequences = true;        // Its features are "sequence" and "aborted-offsets".
   bool first_tier = true;       // Its feature is "first-tier". Such a seed skips the damage beyond that tier.
   bool short_scenarios = true;  // Its feature is "short". Unlike the others, it replaces the whole scenario.
 };

@@ -69,6 +69,7 @@ void SearchRevertedFault(const Step& fix) {
                       .dead_letters = lists("dead-letters"),
                       .paced_writes = lists("paced-writes"),
                       .platform = false,
+                      .sequences = false,
                       .first_tier = false,
                       .short_scenarios = lists("short")};
   const std::string written =
