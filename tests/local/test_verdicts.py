@@ -16,7 +16,7 @@ pytestmark = pytest.mark.story
 
 WRITE_RATE = 100
 # Each group reads the topic of the same name with one consumer, at this many records per second.
-READ_RATES = {"healthy": 1000, "slow": 40, "stuck": 0}
+READ_RATES = {"healthy": 1000, "slow": 40, "stuck": 1000}
 VERDICTS = {"healthy": "KeepsUp", "slow": "FallsBehind", "stuck": "Stuck", "stopped": "Stopped"}
 
 
@@ -31,7 +31,11 @@ def world(module_world):
     for name in VERDICTS:
         world.cleanup.callback(Client.producer(world.bootstrap, name, WRITE_RATE, world.scratch).stop)
     for name, rate in READ_RATES.items():
-        world.cleanup.callback(Client.consumer(world.bootstrap, name, name, rate, world.scratch).stop)
+        consumer = Client.consumer(world.bootstrap, name, name, rate, world.scratch)
+        world.cleanup.callback(consumer.stop)
+    # A consumer whose speed is unknown could need five minutes for one poll, so the last one works before it hangs.
+    eventually(lambda: in_tool(world, "stuck")[0] == "KeepsUp", "the group works at first", LONG, 2)
+    consumer.rate = 0
     return world
 
 

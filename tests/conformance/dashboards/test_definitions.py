@@ -31,6 +31,7 @@ STABLE_LABELS = {
     "metric",
     "cause",
     "kind",
+    "resource",
     "reader",
     "location",
 }
