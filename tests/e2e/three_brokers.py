@@ -11,7 +11,7 @@ from e2e.world import EXTERNAL, SAMPLES
 from harness.local_operator import ready
 from harness.scenario import eventually
 
-# The autoscaler adds a fourth broker only if that relieves the busiest one, which it would not with six partitions.
+# With six partitions, a fourth broker would not relieve the busiest one, so the autoscaler would add none.
 CLUSTER, TOPIC, PARTITIONS = "three-brokers", "ledger", 12
 ZONE = "topology.kubernetes.io/zone"
 KEEPS_S = 10  # The time in seconds after which the operator replaces a lost volume.

@@ -33,7 +33,7 @@ def world(module_world):
     for name, rate in READ_RATES.items():
         consumer = Client.consumer(world.bootstrap, name, name, rate, world.scratch)
         world.cleanup.callback(consumer.stop)
-    # A consumer whose speed is unknown could need five minutes for one poll, so the last one works before it hangs.
+    # One poll may take five minutes if the speed is unknown, so the last consumer works before it hangs.
     eventually(lambda: in_tool(world, "stuck")[0] == "KeepsUp", "the group works at first", LONG, 2)
     consumer.rate = 0
     return world
