@@ -92,6 +92,7 @@ def form(world):
     """Creates the Cluster and its Topic, and waits until all replicas are in sync."""
     world.name = CLUSTER
     cluster, topic = world.parse((SAMPLES / "three-brokers.yaml").read_text())
+    topic["spec"]["partitions"] = PARTITIONS
     cluster["spec"]["listeners"].append(EXTERNAL)
     cluster["spec"].update(
         {
