@@ -24,8 +24,8 @@ const metadata::TopicImage* FindTopicOf(const metadata::MetadataImage& image,
                                         const storage::StrayDirectory& directory);
 
 // Returns the entry with which `broker` reports `directory` in the list of losses, or nothing if it need not report it.
-// The directory must have a descriptor. Some origins are a loss by themselves. For the others, the entry only says where
-// the records are, and exists only while their partition has an unacknowledged loss. The function is pure.
+// The directory must have a descriptor. Some origins are a loss by themselves. For the others, the entry only names the
+// directory, and exists only while their partition has an unacknowledged loss. The function is pure.
 std::optional<kafka::Loss> LossOfSetAside(const metadata::MetadataImage& image, NodeId broker,
                                           const storage::StrayDirectory& directory);
 
@@ -37,7 +37,7 @@ bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& 
 // The facts that decide whether a directory that was set aside may be removed. The defaults keep the directory.
 struct SetAsideFacts {
   std::optional<int64_t> age_ms = {};  // The age of the descriptor. It is absent if there is none.
-  // True if MayBeLastCopy() says so, or if the entry of LossOfSetAside() is not acknowledged.
+  // True if MayBeLastCopy() returns true, or if the entry of LossOfSetAside() is not acknowledged.
   bool may_be_last_copy = true;
   bool metadata_may_be_outdated = true;
   bool space_is_low = false;  // True if the disk of the directory is almost full.

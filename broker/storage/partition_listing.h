@@ -30,7 +30,7 @@ struct PartitionListing {
   // that are known to be damaged, so that a restarted broker checks them again (see damage.h).
   bool has_damage_checkpoint = false;
   bool has_remote_prefix_file =
-      false;                          // True if kRemotePrefixFile exists, or the marker says that it should.
+      false;  // True if kRemotePrefixFile exists, or the first-segment marker has kTieredMarkerSuffix.
   bool has_compaction_state = false;  // True if the file in files/compaction_state.h exists.
 };
 

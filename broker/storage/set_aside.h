@@ -69,7 +69,7 @@ StatusOr<std::string> SetAsideBytes(Log& log, Segment& segment, Offset offset, O
                                     uint64_t start, uint64_t end);
 
 // Sets aside the batches that the recovery of one log removes because they follow damaged or lost records. The
-// directory gets no descriptor, which tells the broker's start that the log has lost its end. After a failure, the
+// directory gets no descriptor, so the broker's start treats the log as incomplete. After a failure, the
 // caller must keep the batches.
 class RecoverySetAside {
  public:

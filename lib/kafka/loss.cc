@@ -95,7 +95,7 @@ MergedLoss MergeEntries(std::vector<Loss> entries) {
   for (const Loss& entry : entries) {
     ids += entry.id;
     merged.is_certain = merged.is_certain || entry.is_certain();
-    // Such an entry only says where records are, and the partition may still have most of them.
+    // Such an entry only names a directory, and the partition may still have most of its records.
     if (entry.cause == LossCause::kSetAside) continue;
     merged.first_offset = std::min(merged.first_offset, entry.first_offset);
     const bool is_open = merged.end_offset < 0 || entry.end_offset < 0;
