@@ -281,7 +281,6 @@ struct ControllerStatus {
 
 struct ListenerStatus {
   std::string name;
-  std::string type;
   std::string bootstrap;  // The bootstrap address, as "host:port".
   std::string protocol;   // The value of security.protocol for clients, such as "SASL_SSL".
 };

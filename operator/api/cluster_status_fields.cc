@@ -55,7 +55,6 @@ void DescribeNodeId(FieldVisitor& v, int32_t& id) {
 
 void DescribeListenerStatus(FieldVisitor& v, ListenerStatus& l) {
   v.Scalar({.name = "name", .doc = "The name of the listener in the spec.", .required = true}, l.name);
-  v.Scalar({.name = "type", .doc = "The type of the listener."}, l.type);
   v.Scalar({.name = "bootstrap", .doc = "The address that clients use as `bootstrap.servers`."}, l.bootstrap);
   v.Scalar({.name = "protocol", .doc = "The value that clients use as `security.protocol`."}, l.protocol);
 }

@@ -264,7 +264,7 @@ TEST(DecodeTest, ClusterStatusRoundTrips) {
   status.cluster_id = "id";
   status.brokers = {{0, "p", "n", "0.1.0", Observed(true), Observed<int64_t>(0), Observed<int64_t>(4), {}}};
   status.controllers = {{1000, "p", "n", "0.1.0", Observed(true), Observed(true), Observed(false)}};
-  status.listeners = {{"internal", "internal", "c-bootstrap.ns.svc:9092"}};
+  status.listeners = {{"internal", "c-bootstrap.ns.svc:9092"}};
   status.plan.resize(60, {"CreatePod", "Pod/p", "there is none", ""});
   const Json json = EncodeStatus(status);
   EXPECT_EQ(json["conditions"][0]["lastTransitionTime"], "2023-11-14T22:13:20Z");
@@ -289,14 +289,9 @@ TEST(DecodeTest, TopicStatusRoundTrips) {
   status.topic_id = "abc";
   status.bytes_in_per_second = Observed(1.5);
   EXPECT_FALSE(EncodeStatus(status).contains("largestLag"));
-  status.largest_lag = TopicLag{"g", 12, 0.25, 3, 1, "Share"};
-  status.queue = TopicQueue{4, 0};
+  status.largest_lag = TopicLag{"g", 12, 0.25, 3};
   const Json json = EncodeStatus(status);
-  EXPECT_EQ(
-      json["largestLag"],
-      Json::parse(
-          R"({"group":"g","records":12,"seconds":0.25,"members":3,"idleMembers":1,"groupType":"Share"})"));
-  EXPECT_EQ(json["queue"], Json::parse(R"({"redeliveries":4,"recordsAtDeliveryLimit":0})"));
+  EXPECT_EQ(json["largestLag"], Json::parse(R"({"group":"g","records":12,"seconds":0.25,"members":3})"));
   EXPECT_EQ(EncodeStatus(DecodeTopicStatus({{"status", json}})), json);
 }
 

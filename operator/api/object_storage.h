@@ -68,7 +68,6 @@ struct ObjectStorageStatus {
 };
 
 struct BackupStatus {
-  std::string owner;
   int64_t first_point_ms = 0, last_point_ms = 0;  // These are Unix times, or 0 if they are unknown.
 };
 

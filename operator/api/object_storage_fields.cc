@@ -135,8 +135,6 @@ void DescribeTopicRestoreFields(FieldVisitor& v, TopicRestore& s) {
 }
 
 void DescribeBackupStatusFields(FieldVisitor& v, BackupStatus& s) {
-  v.Scalar({.name = "owner", .doc = "The value for `restore.takeOverFrom` in a successor of this Cluster."},
-           s.owner);
   v.Time(
       {.name = "firstRestorePoint", .doc = "The earliest time to which the whole cluster can be restored."},
       s.first_point_ms);
@@ -227,7 +225,11 @@ void DescribeStoreFields(FieldVisitor& v, ObjectStorage& s) {
 
 void DescribeStoreStatusFields(FieldVisitor& v, ObjectStorageStatus& s) {
   v.Scalar({.name = "url", .doc = "The location in effect."}, s.url);
-  v.Scalar({.name = "owner", .doc = "The name under which this Cluster claims the archive."}, s.owner);
+  v.Scalar(
+      {.name = "owner",
+       .doc =
+           "The name under which this Cluster claims the archive. A successor needs it as `takeOverFrom`."},
+      s.owner);
   DescribeTieredBytes(v, s.bytes);
 }
 

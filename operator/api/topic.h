@@ -83,20 +83,10 @@ struct TopicLag {
   int64_t records = 0;
   double seconds = 0;
   int32_t members = 0;
-  int32_t idle_members = 0;     // The members that have no partition of any topic.
-  std::string group_type = {};  // "Classic", "Consumer", "Share" or "Streams".
   // These three are from kafka::lag::GroupVerdict. `bottleneck` is empty unless the group falls behind.
   std::string verdict = {};
   std::string bottleneck = {};
   std::optional<int32_t> consumers_needed = std::nullopt;
-};
-
-// The failed deliveries of a topic's records to all share groups, as far as the running brokers have counted them.
-struct TopicQueue {
-  int64_t redeliveries = 0;
-  int64_t records_at_delivery_limit = 0;
-
-  bool operator==(const TopicQueue&) const = default;
 };
 
 // The measurements of a topic that appear in its status.
@@ -104,8 +94,7 @@ struct TopicMetrics {
   Observed<int64_t> bytes;
   Observed<double> bytes_in_per_second, bytes_out_per_second, records_in_per_second;
   std::optional<TopicLag> largest_lag;
-  TieredBytes tiered;                    // Both sizes are unknown for a topic that is not tiered.
-  std::optional<TopicQueue> queue = {};  // Unset unless a share group consumes the topic.
+  TieredBytes tiered;  // Both sizes are unknown for a topic that is not tiered.
 
   // Replaces all measurements of a struct that includes them.
   void SetMetrics(const TopicMetrics& metrics) { *this = metrics; }

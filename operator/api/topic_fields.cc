@@ -231,9 +231,6 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
 void DescribeLag(FieldVisitor& v, TopicLag& lag) {
   v.Scalar({.name = "group", .doc = "The name of the group."}, lag.group);
   v.Scalar(
-      {.name = "groupType", .doc = "The kind of the group: `Classic`, `Consumer`, `Share` or `Streams`."},
-      lag.group_type);
-  v.Scalar(
       {.name = "records",
        .doc = "The number of records that the group has not read. A share group counts a record until it is "
               "accepted or rejected, or has reached the delivery limit. It is negative if the group has "
@@ -244,9 +241,6 @@ void DescribeLag(FieldVisitor& v, TopicLag& lag) {
                    "arrival was not observed."},
            lag.seconds);
   v.Scalar({.name = "members", .doc = "The number of members of the group."}, lag.members);
-  v.Scalar({.name = "idleMembers",
-            .doc = "The number of members of the group that have no partition of any topic."},
-           lag.idle_members);
   v.Scalar(
       {.name = "verdict",
        .doc = "The state of the group in all of its topics: `KeepsUp`, `CatchesUp`, `FallsBehind`, `Stuck`, "
@@ -260,14 +254,6 @@ void DescribeLag(FieldVisitor& v, TopicLag& lag) {
             .doc = "The number of consumers with which the group would keep up. It does not rise if more "
                    "would not help, and it is absent while it is unknown."},
            lag.consumers_needed);
-}
-
-void DescribeQueue(FieldVisitor& v, TopicQueue& queue) {
-  v.Scalar({.name = "redeliveries", .doc = "The number of deliveries of records that were delivered before."},
-           queue.redeliveries);
-  v.Scalar({.name = "recordsAtDeliveryLimit",
-            .doc = "The number of records that were given up because they reached the delivery limit."},
-           queue.records_at_delivery_limit);
 }
 
 void DescribeWithheldPartition(FieldVisitor& v, WithheldPartition& withheld) {
@@ -372,12 +358,6 @@ void DescribeTopicStatus(FieldVisitor& v, TopicStatus& s) {
            s.records_in_per_second);
   v.OptionalObject({.name = "largestLag", .doc = "The group whose oldest unread record has waited longest."},
                    s.largest_lag, DescribeLag);
-  v.OptionalObject(
-      {.name = "queue",
-       .doc = "The failed deliveries to all share groups that consume the topic. Each broker counts "
-              "from its start, so the numbers fall when a broker restarts. It is absent without a "
-              "share group, with `spec.bootstrapServers`, and while a ready broker does not respond."},
-      s.queue, DescribeQueue);
   v.Group({.name = "summary", .doc = "The texts that `kubectl get` shows. Programs should not parse them."},
           [&](FieldVisitor& w) { DescribeSummary(w, s); });
   DescribeAutoscaling(v, s.autoscaling, /*for_topic=*/true);

@@ -13,23 +13,6 @@ namespace {
 constexpr int kMeasurementsToAwaitCoordinators = 12;
 constexpr absl::Duration kLeaderTimeout = absl::Seconds(3);
 
-StringMap<api::TopicQueue> QueuesOf(const kafka::lag::LagSnapshot& snapshot,
-                                    const reconcile::ClusterSample& sample) {
-  StringMap<api::TopicQueue> queues;
-  if (!sample.complete) return queues;
-  for (const kafka::lag::TopicLag& lag : snapshot.lags) {
-    if (snapshot.FindGroup(lag.group)->type == kafka::lag::GroupType::kShare) queues.try_emplace(lag.topic);
-  }
-  for (auto& [topic, queue] : queues) {
-    for (const auto& [host, broker] : sample.brokers) {
-      const reconcile::BrokerPage::Topic& counted = broker.page->TopicOrEmpty(topic);
-      queue.redeliveries += counted.redeliveries;
-      queue.records_at_delivery_limit += counted.records_at_delivery_limit;
-    }
-  }
-  return queues;
-}
-
 void AddWithheldPartitions(const reconcile::BrokerPage& page,
                            std::vector<kafka::lag::ConsumerGroup>& groups) {
   StringMap<kafka::lag::TopicOffsets> by_group;
@@ -109,7 +92,6 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
   if (status.ok() || measurements_ >= kMeasurementsToAwaitCoordinators) results_.groups_known = true;
   if (!admitted) results_.complete = results_.groups_known = false;
   results_.largest_lags = reconcile::LargestLags(*lag);
-  results_.queues = QueuesOf(*lag, *sample);
   results_.throughput.Add(began_ms, lag->topics, *sample);
   results_.tiered_bytes.clear();
   for (const kafka::lag::TopicBounds& topic : lag->topics) {

@@ -29,8 +29,6 @@ class ClusterMeter {
     // The size of all replicas of each topic. It is empty if the sizes cannot be read.
     StringMap<int64_t> stored_bytes;
     StringMap<api::TieredBytes> tiered_bytes;  // The tiered topics whose sizes are known.
-    // The topics that a share group consumes. It is empty unless the metrics of all ready brokers were read.
-    StringMap<api::TopicQueue> queues;
     bool reachable = false;   // False if no broker responded. The rates in records are then unknown.
     bool pages_read = false;  // False if no metrics page was read. The rates in bytes are then unknown.
     bool complete = false;    // False if the cluster or one of its coordinators did not respond.

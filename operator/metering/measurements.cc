@@ -294,8 +294,6 @@ std::optional<api::TopicMetrics> Measurements::Of(const std::string& key, const 
   }
   if (results.reachable) metrics.records_in_per_second = api::Observed(rates->records_in);
   if (consumed) metrics.largest_lag = lag->second;
-  if (const auto queue = results.queues.find(topic); queue != results.queues.end())
-    metrics.queue = queue->second;
   return metrics;
 }
 

@@ -288,8 +288,7 @@ std::vector<api::ListenerStatus> ListenerAddresses(const ClusterContext& subject
       port = listener.port;
     }
     const bool known = !host.empty() && port != 0;
-    addresses.push_back({listener.name, std::string(api::Name(listener.type)),
-                         known ? fmt::format("{}:{}", Bracketed(host), port) : "",
+    addresses.push_back({listener.name, known ? fmt::format("{}:{}", Bracketed(host), port) : "",
                          std::string(SecurityProtocolOf(listener))});
   }
   return addresses;

@@ -216,7 +216,7 @@ def restore(trial):
     trial.keep_running(equivalents.BACKLOG_S)
     trial.stop_producers()
     await_restore_point(old)
-    owner = old.get("Cluster", old.name)["status"]["backup"]["owner"]
+    owner = old.get("Cluster", old.name)["status"]["objectStorage"]["owner"]
     old.kill()
     new = trial.new_world("second").up(objectStorage=storage, restore={"takeOverFrom": owner})
     new.cluster_until(lambda found: condition(found, "Restored").get("status") == "True", "it is restored")

@@ -137,7 +137,7 @@ def _await_backup(world):
 
 def test_backup_survives_the_deletion_of_the_namespace(world, bank):
     """The restore returns to a point before a bad write. That point was made during transactions."""
-    owner = _await_backup(world)["status"]["backup"]["owner"]
+    owner = _await_backup(world)["status"]["objectStorage"]["owner"]
     contains(world.dohle("status", NAME), "restorable from", "the status")
     contains(world.dohle("backup", "verify"), "are intact", "the verification")
     with bank.transferring() as teller:

@@ -195,7 +195,7 @@ def test_backup_source_settings_reach_the_plan(other):
 
 
 def test_backup_restores_the_cluster(world, other, storage):
-    owner, identities = cluster_ready(world)["status"]["backup"]["owner"], _credential_ids(world)
+    owner, identities = cluster_ready(world)["status"]["objectStorage"]["owner"], _credential_ids(world)
     secrets = {name: world.secret(name) for name in ("app", "batch", "main-authorities")}
     world.delete("leaver.yaml")
     world.event("main", "UsersRevoked")

@@ -85,7 +85,7 @@ def test_members_and_lag_are_reported(shared_world, protocol):
             int(protocol == "consumer"),
             state="Stable",
         )
-        _await_largest_lag(world, name, group=name, records=0, members=3, idleMembers=1)
+        _await_largest_lag(world, name, group=name, records=0, members=3)
         check(
             world.broker_total(f"{REBALANCES}_count", protocol=protocol) > rebalances,
             "no rebalance was counted",
@@ -99,7 +99,7 @@ def test_members_and_lag_are_reported(shared_world, protocol):
     world.produce(name, range(7))
     world.await_broker_total("kafka_consumergroup_lag_sum", 7, consumergroup=name)
     world.await_broker_total("kafka_consumergroup_members", 0, consumergroup=name)
-    _await_largest_lag(world, name, group=name, records=7, members=0, idleMembers=0)
+    _await_largest_lag(world, name, group=name, records=7, members=0)
 
 
 def test_offset_beyond_the_end_is_reported_until_the_runbook_is_followed(shared_world, tmp_path):

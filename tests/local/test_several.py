@@ -163,7 +163,7 @@ def test_several_status_agrees_with_the_cluster(world):
         "replicas, ready replicas and phase",
     )
     equal(
-        [{"name": "internal", "type": "Internal", "protocol": "PLAINTEXT", "bootstrap": world.bootstrap}],
+        [{"name": "internal", "protocol": "PLAINTEXT", "bootstrap": world.bootstrap}],
         status["listeners"],
         "status.listeners",
     )

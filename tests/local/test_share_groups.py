@@ -53,9 +53,10 @@ def test_queue_is_reported_and_grows(world):
         worker.acknowledge(records[4:])
         worker.acknowledge(records[1:2], RELEASE)
         worker.acknowledge(worker.take(1), RELEASE)
-        lag = {"group": "workers", "groupType": "Share", "records": 3, "members": 3, "idleMembers": 0}
+        lag = {"group": "workers", "records": 3, "members": 3}
         _await_status(world, "jobs", members, "largestLag", **lag)
-        _await_status(world, "jobs", members, "queue", redeliveries=1, recordsAtDeliveryLimit=1)
+        world.await_broker_total("dohle_sharegroup_redeliveries_total", 1, topic="jobs")
+        world.await_broker_total("dohle_sharegroup_delivery_limit_reached_total", 1, topic="jobs")
         world.await_broker_total("kafka_consumergroup_lag_sum", 3, consumergroup="workers", topic="jobs")
         world.await_broker_total("kafka_consumergroup_members", 3, consumergroup="workers")
         world.await_broker_total("dohle_consumergroup_info", 1, consumergroup="workers", type="share")
@@ -104,7 +105,7 @@ def test_share_groups_of_apache_kafka(world, tmp_path):
         stopped.acknowledge(stopped.take(5))
         stopped.leave()
         active.acknowledge(active.take(5)[2:])
-        _await_status(world, "guest", [active], "largestLag", groupType="Share", records=2, members=1)
+        _await_status(world, "guest", [active], "largestLag", records=2, members=1)
         equal(2, world.metric("kafka_consumergroup_lag_sum", consumergroup="active"), "the published lag")
         equal(1, world.metric("dohle_consumergroup_info", consumergroup="active", type="share"), "the kind")
 

@@ -200,7 +200,7 @@ def test_no_record_was_lost_or_repeated(world, shop):
 
 
 def test_point_of_the_rolled_back_version_can_be_restored(world, shop):
-    owner = world.get("Cluster", NAME)["status"]["backup"]["owner"]
+    owner = world.get("Cluster", NAME)["status"]["objectStorage"]["owner"]
     saved, point = shop.points[4]
     shop.bank.destroy()
     cluster = shop.bank.create(restore={"time": point, "takeOverFrom": owner})

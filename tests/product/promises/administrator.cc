@@ -199,7 +199,7 @@ void Administrator::RepairDamage(const api::ClusterStatus& status, std::string_v
     Try("annotate Cluster/" + name_ + " dohle.dev/approve=" + status.quorum_recovery->plan);
   const api::Condition* restored = api::FindCondition(status.conditions, "Restored");
   if (restored != nullptr && restored->reason == "WaitingForApproval")
-    TryPatch(fmt::format(R"(restore: {{takeOverFrom: "{}"}})", backup_.owner));
+    TryPatch(fmt::format(R"(restore: {{takeOverFrom: "{}"}})", archive_owner_));
   for (const api::BrokerStatus& broker : status.brokers) {
     if (reason == "VolumeFull" && Mentions(advice, "is offline") && Mentions(advice, broker.pod))
       Try(fmt::format("run dohle restart {} {}", name_, broker.id));

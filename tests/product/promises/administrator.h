@@ -40,7 +40,10 @@ class Administrator {
   // Adds the cluster's list of losses to the history, and acknowledges them.
   Status AcknowledgeLosses();
   // Remembers the details of the backup, which the status no longer shows when they are needed.
-  void OnBackup(const api::BackupStatus& backup) { backup_ = backup; }
+  void OnBackup(const api::BackupStatus& backup, std::string owner) {
+    backup_ = backup;
+    archive_owner_ = std::move(owner);
+  }
   const api::BackupStatus& backup() const { return backup_; }
   BucketDamage& bucket_damage() { return bucket_damage_; }
   kafka::client::ClusterClient& client() { return cluster_; }
@@ -72,6 +75,7 @@ class Administrator {
   env::Env& env_;
   kafka::client::ClusterClient cluster_;
   api::BackupStatus backup_;
+  std::string archive_owner_;
   BucketDamage bucket_damage_{world_, history_};
   bool recreated_ = false;
 };

@@ -369,8 +369,9 @@ void Observer::ObserveCluster() {
        .records_lost = IsTrue(status, "RecordsLost"),
        .all_volumes_lost = degraded != nullptr && degraded->reason == "AllVolumesLost",
        .busy = !status.plan.empty()});
-  if (status.backup && status.backup->last_point_ms > administrator_.backup().last_point_ms) {
-    administrator_.OnBackup(*status.backup);
+  if (status.backup && status.object_storage &&
+      status.backup->last_point_ms > administrator_.backup().last_point_ms) {
+    administrator_.OnBackup(*status.backup, status.object_storage->owner);
     if (!killed_) restore_points_ms_.push_back(status.backup->last_point_ms);
   }
   // The cluster may learn of a damaged object only from a read, so the administrator keeps watching.

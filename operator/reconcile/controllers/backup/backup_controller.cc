@@ -151,13 +151,13 @@ env::Task<runtime::Reconciled> BackupController::Reconcile(k8s::ObjectName name)
        std::abs(point_ms - state->status->last_point_ms) >= api::kHeartbeatIntervalMs / 2)) {
     // The status has whole seconds, and a restore to either of its times must find the point.
     const auto rounded_up = [](int64_t ms) { return (ms + 999) / 1000 * 1000; };
-    state->status = api::BackupStatus{StatusText(observed->owner), rounded_up(observed->first_time_ms),
-                                      rounded_up(observed->last_time_ms)};
+    state->status =
+        api::BackupStatus{rounded_up(observed->first_time_ms), rounded_up(observed->last_time_ms)};
   }
   // Damage can take away all complete points.
   if (observed.ok() && observed->enabled && observed->error.empty() && observed->last_time_ms <= 0 &&
       state->status)
-    state->status = api::BackupStatus{state->status->owner};
+    state->status = api::BackupStatus{};
   // Points are incomplete for a moment during many routine operations, which deserves no warning.
   if (changed && condition.status == "False" && condition.reason != kReasonStarting &&
       condition.reason != kReasonBackupIncomplete)

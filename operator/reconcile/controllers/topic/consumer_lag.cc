@@ -3,8 +3,6 @@
 #include <tuple>
 #include <utility>
 
-#include "absl/strings/ascii.h"
-
 namespace dohle::reconcile {
 
 StringMap<std::optional<api::TopicLag>> LargestLags(const kafka::lag::LagSnapshot& snapshot) {
@@ -35,14 +33,10 @@ StringMap<std::optional<api::TopicLag>> LargestLags(const kafka::lag::LagSnapsho
     const kafka::lag::GroupSize* size = snapshot.FindGroup(lag->group);
     if (size == nullptr) continue;
     lag->members = size->members;
-    lag->idle_members = size->idle_members;
     lag->verdict = kafka::lag::VerdictName(size->verdict.verdict);
     if (size->verdict.bottleneck != kafka::lag::Bottleneck::kNone)
       lag->bottleneck = kafka::lag::BottleneckName(size->verdict.bottleneck);
     lag->consumers_needed = size->verdict.consumers_needed;
-    // Kubernetes writes the values of an enumeration in CamelCase.
-    lag->group_type = kafka::lag::GroupTypeName(size->type);
-    lag->group_type[0] = absl::ascii_toupper(static_cast<unsigned char>(lag->group_type[0]));
   }
   return largest;
 }

@@ -26,9 +26,7 @@ TEST(ConsumerLagTest, TheLargestLagIsACompleteSumOverPartitions) {
   const auto largest = LargestLags(snapshot);
   ASSERT_TRUE(largest.at("orders").has_value());
   EXPECT_EQ(largest.at("orders")->members, 3);
-  EXPECT_EQ(largest.at("orders")->idle_members, 1);
   EXPECT_EQ(largest.at("orders")->group, "b");
-  EXPECT_EQ(largest.at("orders")->group_type, "Share");
   EXPECT_EQ(largest.at("orders")->records, 70);
   EXPECT_EQ(largest.at("orders")->seconds, 4);
   EXPECT_FALSE(largest.at("offline").has_value());

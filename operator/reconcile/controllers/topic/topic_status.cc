@@ -22,21 +22,10 @@ bool DiffersByOverTenPercent(const api::Observed<T>& a, const api::Observed<T>& 
   return DiffersByOverTenPercent(static_cast<double>(*a.get()), static_cast<double>(*b.get()));
 }
 
-// Returns true if the share group counters in status.queue are too similar to be worth a status update. The
-// number of records that reached the delivery limit must be equal, because the status must report every such
-// record. The number of redeliveries may differ by up to 10 percent, because it can change too often to
-// update the status each time.
-bool SameQueue(const std::optional<api::TopicQueue>& a, const std::optional<api::TopicQueue>& b) {
-  if (!a || !b) return a == b;
-  return a->records_at_delivery_limit == b->records_at_delivery_limit &&
-         !DiffersByOverTenPercent(static_cast<double>(a->redeliveries), static_cast<double>(b->redeliveries));
-}
-
 bool SameLargestLag(const std::optional<api::TopicLag>& a, const std::optional<api::TopicLag>& b) {
   if (!a || !b) return a.has_value() == b.has_value();
   const auto exact_fields = [](const api::TopicLag& lag) {
-    return std::tie(lag.group, lag.records, lag.group_type, lag.members, lag.idle_members, lag.verdict,
-                    lag.bottleneck, lag.consumers_needed);
+    return std::tie(lag.group, lag.records, lag.members, lag.verdict, lag.bottleneck, lag.consumers_needed);
   };
   return exact_fields(*a) == exact_fields(*b) && !DiffersByOverTenPercent(a->seconds, b->seconds);
 }
@@ -86,7 +75,7 @@ bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
   };
   if (restore_stage(a) != restore_stage(b)) return false;
   if (!SameScaling(a.autoscaling, b.autoscaling)) return false;
-  return SameQueue(a.queue, b.queue) && SameLargestLag(a.largest_lag, b.largest_lag);
+  return SameLargestLag(a.largest_lag, b.largest_lag);
 }
 
 }  // namespace dohle::reconcile

@@ -20,9 +20,8 @@ api::DeletionPolicy EffectiveDeletionPolicy(const api::TopicSpec& spec, const ap
 // in the spec, or else the one in the status, or else kDelete.
 api::DeletionPolicy DeletionPolicyAsCreator(const api::TopicSpec& spec, const api::TopicStatus& status);
 
-// Returns true if the two statuses are so similar that the Topic's status need not be updated. Sizes, rates,
-// redeliveries and the lag in seconds may differ by up to 10 percent. The lag in records and the number of
-// records that reached the delivery limit must be equal.
+// Returns true if the two statuses are so similar that the Topic's status need not be updated. Sizes, rates
+// and the lag in seconds may differ by up to 10 percent, but the lag in records must be equal.
 bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b);
 
 }  // namespace dohle::reconcile

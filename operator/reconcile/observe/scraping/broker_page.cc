@@ -23,8 +23,6 @@ constexpr std::string_view kWithheldMetric = "dohle_consumergroup_withheld_parti
 constexpr std::string_view kReleasedMetric = "dohle_consumergroup_released_without_offset";
 constexpr std::string_view kGroupShardsMetric = "dohle_group_coordinator_partitions";
 constexpr std::string_view kLoadedShardMetric = "dohle_group_coordinator_partition_loaded";
-constexpr std::string_view kRedeliveriesMetric = "dohle_sharegroup_redeliveries_total";
-constexpr std::string_view kDeliveryLimitMetric = "dohle_sharegroup_delivery_limit_reached_total";
 constexpr std::string_view kRemoteBytesMetric = "kafka_server_brokertopicmetrics_remotelogsizebytes";
 constexpr std::string_view kBacklogMetric = "kafka_server_brokertopicmetrics_remotecopylagbytes";
 constexpr std::string_view kUploadedMetric = "dohle_partition_uploaded_local_bytes";
@@ -130,8 +128,6 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
   page.estimated_bytes += (page.topics.capacity() - slots) * (sizeof(void*) + 1);
   if (sample.name == kBytesInMetric) topic.bytes.in = value;
   if (sample.name == kBytesOutMetric) topic.bytes.out = value;
-  if (sample.name == kRedeliveriesMetric) AddToCount(value, topic.redeliveries);
-  if (sample.name == kDeliveryLimitMetric) AddToCount(value, topic.records_at_delivery_limit);
   AddTieredSize(sample.name, value, topic.tiered);
 
   int32_t index = 0;
@@ -180,8 +176,6 @@ MetricsParser BrokerPageParser(BrokerPage* page) {
                         kStoreCacheMetric,
                         kStoreHealthyMetric,
                         kStoreProblemMetric,
-                        kRedeliveriesMetric,
-                        kDeliveryLimitMetric,
                         kWithheldMetric,
                         kReleasedMetric,
                         kGroupShardsMetric,

@@ -58,8 +58,6 @@ struct BrokerPage {
     TieredSizes tiered;
     // The local bytes that are also in the object store, for each replica of a tiered topic, by index.
     std::map<int32_t, int64_t> uploaded_local_bytes;
-    // The counters of all share groups together. They are zero if no share group fetches from this broker.
-    int64_t redeliveries = 0, records_at_delivery_limit = 0;
   };
   struct Problem {
     std::string kind;

@@ -51,9 +51,6 @@ dohle_partition_bytes_out_total{topic="t",partition="1"} 4
 dohle_partition_keys{topic="t",partition="0"} 0
 dohle_partition_keys{topic="t",partition="1"} -1
 dohle_partition_keys{topic="t",partition="2"} 1
-dohle_sharegroup_redeliveries_total{group="a",topic="t"} 6
-dohle_sharegroup_redeliveries_total{group="b",topic="t"} 2
-dohle_sharegroup_delivery_limit_reached_total{group="a",topic="t"} 1
 dohle_consumergroup_start_offset{consumergroup="g",topic="t",partition="9"} 42)";
   for (size_t size = 1; size <= kText.size(); ++size) {
     const BrokerPage page = ParsePage(kText, size);
@@ -67,8 +64,6 @@ dohle_consumergroup_start_offset{consumergroup="g",topic="t",partition="9"} 42)"
     EXPECT_EQ(page.start_offsets.at("g").at("t").at(9), 42);
     const BrokerPage::Topic& topic = page.TopicOrEmpty("t");
     EXPECT_EQ(topic.bytes.out, 5);
-    EXPECT_EQ(topic.redeliveries, 8);
-    EXPECT_EQ(topic.records_at_delivery_limit, 1);
     ASSERT_EQ(topic.partitions.size(), 3u);
     EXPECT_EQ(topic.partitions.at(0).bytes.in, 3);
     EXPECT_EQ(topic.partitions.at(1).bytes.out, 4);
