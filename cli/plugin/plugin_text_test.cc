@@ -99,14 +99,15 @@ TEST(PluginTextTest, StatusGivesEachPieceOfAdviceOnce) {
                         "  3. C c\n     Blocked: see the step for b\n"));
 }
 
-TEST(PluginTextTest, OnlyThePlanShowsRawSteps) {
+TEST(PluginTextTest, OnlyThePlanListsEachSupportingObject) {
   const Json cluster = k8s::ReadJson(R"({"status": {"plan": [
-      {"action": "ApplyService", "object": "Service/a", "reason": "the object does not exist yet"},
-      {"action": "ApplyPod", "object": "Pod/b", "reason": "the object does not exist yet"},
-      {"action": "ApplyPod", "object": "Pod/c", "reason": "metadata.labels differs from the desired value"}]}})");
+      {"action": "Create", "object": "Service/a", "reason": "the Cluster needs this Service"},
+      {"action": "StartBroker", "object": "Pod/b", "reason": "the broker needs a Pod"},
+      {"action": "Update", "object": "Pod/c", "reason": "metadata.labels is out of date"}]}})");
   EXPECT_THAT(StatusText(cluster, 0),
-              testing::EndsWith("  1. Prepare 2 supporting objects\n  2. Start Pod/b\n"));
-  EXPECT_THAT(PlanText(cluster), HasSubstr("2. ApplyPod Pod/b: the object does not exist yet"));
+              testing::EndsWith(
+                  "  1. Prepare 2 supporting objects\n  2. StartBroker Pod/b: the broker needs a Pod\n"));
+  EXPECT_THAT(PlanText(cluster), HasSubstr("3. Update Pod/c: metadata.labels is out of date"));
 }
 
 TEST(PluginTextTest, AStaleStatusIsUnknown) {

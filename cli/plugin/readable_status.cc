@@ -17,15 +17,6 @@ namespace {
 using k8s::FindString;
 using k8s::Json;
 
-// Returns a verb for a step that has one of the two generic reasons of the operator's object planner, and an empty
-// string for any other step.
-std::string_view RoutineActionOf(const Json& step) {
-  const std::string reason = FindString(step, "reason");
-  if (reason.ends_with(" differs from the desired value")) return "Update";
-  if (reason != "the object does not exist yet") return "";
-  return FindString(step, "action") == "ApplyPod" ? "Start" : "Create";
-}
-
 // Returns the place that already explains `obstacle`, or an empty string. `plan` holds the earlier steps.
 std::string PlaceOfObstacle(const std::string& obstacle, const Json& cluster, const Json& plan) {
   for (const Json& condition : k8s::FindList(cluster, "status.conditions")) {
@@ -75,17 +66,14 @@ Json ReadablePlan(const Json& cluster) {
   int merged_steps = 0;
   for (Json step : k8s::FindList(cluster, "status.plan")) {
     const std::string obstacle = FindString(step, "blockedBy");
-    if (const std::string_view action = RoutineActionOf(step); !action.empty()) {
-      step["action"] = action;
-      step.erase("reason");
-      if (action != "Start" && obstacle.empty()) {
-        if (++merged_steps > 1) {
-          plan[merged_index] = {{"action", "Prepare"},
-                                {"object", CountText(merged_steps, "supporting object")}};
-          continue;
-        }
-        merged_index = plan.size();
+    const std::string action = FindString(step, "action");
+    if ((action == "Create" || action == "Update") && obstacle.empty()) {
+      if (++merged_steps > 1) {
+        plan[merged_index] = {{"action", "Prepare"},
+                              {"object", CountText(merged_steps, "supporting object")}};
+        continue;
       }
+      merged_index = plan.size();
     }
     if (!obstacle.empty()) {
       const std::string place = PlaceOfObstacle(obstacle, cluster, plan);

@@ -10,9 +10,8 @@ namespace dohle::plugin {
 // sentences that an earlier condition has, and refers to that condition instead.
 k8s::Json ReadableConditions(const k8s::Json& cluster);
 
-// Returns status.plan with two changes. The steps that merely create or update Kubernetes objects lose their
-// reasons, and become one step unless they start a Pod or are blocked. A step whose obstacle a condition or an
-// earlier step explains refers to that explanation.
+// Returns status.plan with two changes. The steps that merely create or update Kubernetes objects become one step,
+// unless they are blocked. A step whose obstacle a condition or an earlier step explains refers to that explanation.
 k8s::Json ReadablePlan(const k8s::Json& cluster);
 
 }  // namespace dohle::plugin

@@ -16,8 +16,9 @@ namespace {
 
 // These are the prefixes of the actions that operations consist of.
 constexpr std::string_view kRoutineActions[] = {
-    "AddVoter", "Apply",       "Cordon",        "ElectLeaders",      "MoveReplicas", "Prune",
-    "Reassign", "RemoveVoter", "RestartBroker", "RestartController", "Stop",         "Unregister"};
+    "AddVoter",          "Cordon", "Create",   "ElectLeaders", "MarkClaim",
+    "MoveReplicas",      "Prune",  "Reassign", "RemoveVoter",  "RestartBroker",
+    "RestartController", "Start",  "Stop",     "Unregister",   "Update"};
 
 }  // namespace
 

@@ -150,13 +150,16 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
   }
   for (const PlannedStep& step : s.plan.steps) {
     if (step.blocked() && (step.needs_user() || step.background())) continue;
-    if (step.apply() != nullptr)
+    if (const ApplyObject* apply = step.apply()) {
+      const char* doing = apply->creates ? "is creating" : "is updating";
       return {true, kReasonPending,
-              fmt::format("The operator {} {}.", step.blocked() ? "is waiting to update" : "is updating",
+              fmt::format("The operator {} {}.", step.blocked() ? "is waiting to update" : doing,
                           step.description.object)};
+    }
     return {true, kReasonPending,
-            fmt::format("The next step is {} on {} ({}). See status.plan for all steps.",
-                        step.description.action, step.description.object, step.description.reason)};
+            fmt::format("The next step is {} on {} ({}). Run `kubectl dohle plan {} -n {}` to see all steps.",
+                        step.description.action, step.description.object, step.description.reason,
+                        s.cluster->meta.name.name, s.cluster->meta.name.ns)};
   }
   if (!s.all_ready()) return {true, kReasonWaitingForBrokers, ReadyCountText(s) + " are ready."};
   if (Stopped(s)) return StoppedCondition(s);

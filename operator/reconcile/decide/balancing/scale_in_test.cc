@@ -137,13 +137,10 @@ TEST_F(ScaleStepsTest, DeletesClaimsAccordingToPolicy) {
         PlanMembers(cluster, membership, DesiredObjects(cluster, membership, live_, {}), live_, &*topology_);
     return ToText(PlanClaimRemoval(cluster, membership, &*topology_)) + ToText(steps);
   };
-  const std::string budget =
-      "ApplyPodDisruptionBudget PodDisruptionBudget/quickstart: spec.minAvailable differs from the desired "
-      "value\n";
-  EXPECT_EQ(removed(MakeCluster(3)),
-            budget +
-                "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-3: the claim "
-                "is marked because its broker has been removed\n");
+  const std::string budget = "Update PodDisruptionBudget/quickstart: spec.minAvailable is out of date\n";
+  EXPECT_EQ(removed(MakeCluster(3)), budget +
+                                         "MarkClaim PersistentVolumeClaim/data-quickstart-3: the claim "
+                                         "is marked because its broker has been removed\n");
   EXPECT_EQ(removed(MakeCluster(3, R"(,"storage":{"scaleDownPolicy":"Delete"})")),
             "DeleteClaim PersistentVolumeClaim/data-quickstart-3: its broker has been removed, and "
             "spec.storage.scaleDownPolicy is Delete\n" +

@@ -64,54 +64,53 @@ TEST_F(VolumeReplacementStepsTest, DrainsStopsAndRestartsBrokerOnNewVolume) {
   topology_.Topic("single", {{1}}).Topic("spread", {{0, 1, 2}});
   EXPECT_EQ(
       RunPass(Spec("fast")),
-      R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: the broker is drained before its volumes are replaced
+      R"(MarkClaim PersistentVolumeClaim/data-quickstart-1: the broker is drained before its volumes are replaced
 Cordon Broker/1: the broker gets no new replicas while its volumes are replaced
-RenewVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the broker must be cordoned first, so that it gets no new replicas
-RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
-RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+ReplaceVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the broker must be cordoned first, so that it gets no new replicas
+ReplaceVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+ReplaceVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
 )");
   topology_.Cordon(1);
   EXPECT_EQ(
       RunPass(Spec("fast")),
       R"(MoveReplicas Broker/1: volume data must change from storage class slow to fast, so the operator moves 1 of 2 replicas to other brokers
-RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
-RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+ReplaceVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+ReplaceVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
 )");
   topology_->partitions[0].replicas = topology_->partitions[0].in_sync = {NodeId(2)};
   EXPECT_EQ(
       RunPass(Spec("fast")),
-      R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: no partition depends on the broker, so it is stopped to replace its volumes
+      R"(MarkClaim PersistentVolumeClaim/data-quickstart-1: no partition depends on the broker, so it is stopped to replace its volumes
 StopBroker Pod/quickstart-broker-1: volume data must change from storage class slow to fast, and no partition depends on the broker
-RenewVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the broker must stop first
-RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
-RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+ReplaceVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the broker must stop first
+ReplaceVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+ReplaceVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
 )");
   EXPECT_EQ(
       RunPass(Spec("fast")),
-      R"(RenewVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the controller has not fenced the broker yet
-RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
-RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+      R"(ReplaceVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the controller has not fenced the broker yet
+ReplaceVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+ReplaceVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
 )") << "the Pod is gone, but the broker has not been fenced yet";
   topology_.Fence(1);
   topology_->partitions[1].in_sync = {NodeId(0), NodeId(2)};
   EXPECT_EQ(
       RunPass(Spec("fast")),
       R"(DeleteClaim PersistentVolumeClaim/data-quickstart-1: volume data must change from storage class slow to fast, and no partition depends on the old volume
-RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
-RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+ReplaceVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+ReplaceVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
 )");
-  EXPECT_EQ(
-      RunPass(Spec("fast")),
-      R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: the object does not exist yet
-ApplyPod Pod/quickstart-broker-1: the object does not exist yet
-RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: broker 1 is not serving
-RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: broker 1 is not serving
+  EXPECT_EQ(RunPass(Spec("fast")),
+            R"(Create PersistentVolumeClaim/data-quickstart-1: the Cluster needs this PersistentVolumeClaim
+StartBroker Pod/quickstart-broker-1: the broker needs a Pod
+ReplaceVolumes Broker/2: volume data must change from storage class slow to fast | blocked: broker 1 is not serving
+ReplaceVolumes Broker/0: volume data must change from storage class slow to fast | blocked: broker 1 is not serving
 )") << "the claim and the Pod are recreated";
   topology_.Broker(1).fenced = false;
   EXPECT_EQ(RunPass(Spec("fast")),
             R"(Uncordon Broker/1: the broker stays in the cluster and accepts new replicas again
-RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: broker 1 is still cordoned
-RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: broker 1 is still cordoned
+ReplaceVolumes Broker/2: volume data must change from storage class slow to fast | blocked: broker 1 is still cordoned
+ReplaceVolumes Broker/0: volume data must change from storage class slow to fast | blocked: broker 1 is still cordoned
 )") << "the broker is uncordoned, and the next one waits until it has its replicas";
 }
 
@@ -141,7 +140,7 @@ TEST_F(VolumeReplacementStepsTest, DoesNotMoveReplicaThatFitsOnNoDisk) {
 
   topology_.Broker(2).disk_free_bytes = 100;
   EXPECT_EQ(Drain(R"({"throttle":"Disabled"})"),
-            "RenewVolumes Broker/1: volume data must change from storage class slow to fast | blocked: no "
+            "ReplaceVolumes Broker/1: volume data must change from storage class slow to fast | blocked: no "
             "available "
             "broker has room for a replica of partition t-0 and 1 other partition; add a broker or enlarge "
             "the volumes\n");
@@ -182,11 +181,11 @@ TEST_F(VolumeReplacementStepsTest, CanBeCancelledHalfway) {
 TEST_F(VolumeReplacementStepsTest, DoesNotGrowVolumeThatWillBeReplaced) {
   EXPECT_EQ(
       RunPass(Spec("fast", "40Gi")),
-      R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: the broker is drained before its volumes are replaced
+      R"(MarkClaim PersistentVolumeClaim/data-quickstart-1: the broker is drained before its volumes are replaced
 Cordon Broker/1: the broker gets no new replicas while its volumes are replaced
-RenewVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the broker must be cordoned first, so that it gets no new replicas
-RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
-RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+ReplaceVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the broker must be cordoned first, so that it gets no new replicas
+ReplaceVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+ReplaceVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
 )");
 }
 

@@ -60,9 +60,8 @@ TEST(LiveConfigPlanTest, DynamicChangeRestartsNoBroker) {
   ASSERT_EQ(steps.size(), 1U);
   EXPECT_EQ(steps[0].description.reason,
             "the configuration changes without a restart: log.retention.ms=1000");
-  EXPECT_EQ(
-      reconcile::ToText(PlanCluster(TestCluster(), desired, live)),
-      "ApplyConfigMap ConfigMap/quickstart-config: metadata.annotations differs from the desired value\n");
+  EXPECT_EQ(reconcile::ToText(PlanCluster(TestCluster(), desired, live)),
+            "Update ConfigMap/quickstart-config: metadata.annotations is out of date\n");
   desired = DesiredObjects(before, live, {});
   EXPECT_TRUE(ApplyLiveConfig(before, live, ConfigValues(), {}, &desired).empty());
   EXPECT_EQ(reconcile::ToText(PlanCluster(TestCluster(), desired, live)), "");

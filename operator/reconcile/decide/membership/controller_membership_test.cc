@@ -157,7 +157,7 @@ TEST(ControllerMembershipTest, RemovesVoteThenPodThenClaim) {
   EXPECT_EQ(last().find("Pod/"), std::string::npos) << last();
   topology->quorum.voters.pop_back();
   EXPECT_EQ(Controllers(one, live, &topology), "1000* 1001* 1002*!- brokers only");
-  EXPECT_NE(last().find("ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-controller-1002: "
+  EXPECT_NE(last().find("Update PersistentVolumeClaim/data-quickstart-controller-1002: "
                         "the claim's controller has left the quorum and is being removed\n"),
             std::string::npos)
       << last();
@@ -226,8 +226,8 @@ TEST(ControllerMembershipTest, GrowsClaimButDoesNotReplaceOnlyVolume) {
   };
   EXPECT_EQ(steps(R"({"size":"2Gi","storageClassName":"a"})"), "");
   EXPECT_EQ(steps(R"({"size":"3Gi","storageClassName":"a"})"),
-            "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-controller-1000: "
-            "metadata.annotations.dohle.dev/size differs from the desired value\n");
+            "Update PersistentVolumeClaim/data-quickstart-controller-1000: "
+            "metadata.annotations.dohle.dev/size is out of date\n");
   for (const char* other :
        {R"({"size":"1Gi","storageClassName":"a"})", R"({"size":"2Gi","storageClassName":"b"})"}) {
     EXPECT_TRUE(
@@ -248,11 +248,11 @@ TEST(ControllerMembershipTest, ReplacesVolumeAfterRemovingVoter) {
   const auto last = [&] { return Steps(less, live, topology); };
   EXPECT_EQ(last(),
             "RemoveVoter Controller/1001: the node is leaving, is gone, or should no longer be a voter\n"
-            "RenewVolumes Controller/1001: volume data must shrink from its size of 2Gi | blocked: the "
+            "ReplaceVolumes Controller/1001: volume data must shrink from its size of 2Gi | blocked: the "
             "controller must leave the quorum first\n"
-            "RenewVolumes Controller/1002: volume data must shrink from its size of 2Gi | blocked: the "
+            "ReplaceVolumes Controller/1002: volume data must shrink from its size of 2Gi | blocked: the "
             "volume of controller 1001 is replaced first\n"
-            "RenewVolumes Controller/1000: volume data must shrink from its size of 2Gi | blocked: the "
+            "ReplaceVolumes Controller/1000: volume data must shrink from its size of 2Gi | blocked: the "
             "volume of controller 1001 is replaced first\n");
   TestTopology behind = TopologyWithVoters({1000, 1001, 1002});
   behind.SetLag(1002, 60'000);
@@ -271,7 +271,8 @@ TEST(ControllerMembershipTest, ReplacesVolumeAfterRemovingVoter) {
       << last();
   EXPECT_EQ(last().find("AddVoter"), std::string::npos);
   // If the change is reverted, the controller starts again on its old volume.
-  EXPECT_TRUE(Steps(sized("2Gi"), live, topology).starts_with("ApplyPod Pod/quickstart-controller-1001: "));
+  EXPECT_TRUE(
+      Steps(sized("2Gi"), live, topology).starts_with("StartController Pod/quickstart-controller-1001: "));
 }
 
 TEST(ControllerMembershipTest, FencingPreservesMajority) {

@@ -25,14 +25,14 @@ constexpr char kExternal[] = R"({"listeners":[{"name":"internal","port":9092},
 
 TEST(ClusterPlanTest, CreatesAllObjectsOfNewCluster) {
   EXPECT_EQ(Plan(TestCluster(), {}),
-            R"(ApplyServiceAccount ServiceAccount/quickstart-broker: the object does not exist yet
-ApplyConfigMap ConfigMap/quickstart-config: the object does not exist yet
-ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet
-ApplyService Service/quickstart-brokers: the object does not exist yet
-ApplyService Service/quickstart-bootstrap: the object does not exist yet
-ApplyPodDisruptionBudget PodDisruptionBudget/quickstart: the object does not exist yet
-ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-0: the object does not exist yet
-ApplyPod Pod/quickstart-broker-0: the object does not exist yet
+            R"(Create ServiceAccount/quickstart-broker: the Cluster needs this ServiceAccount
+Create ConfigMap/quickstart-config: the Cluster needs this ConfigMap
+Create ConfigMap/quickstart-config-DIGEST: the Cluster needs this ConfigMap
+Create Service/quickstart-brokers: the Cluster needs this Service
+Create Service/quickstart-bootstrap: the Cluster needs this Service
+Create PodDisruptionBudget/quickstart: the Cluster needs this PodDisruptionBudget
+Create PersistentVolumeClaim/data-quickstart-0: the Cluster needs this PersistentVolumeClaim
+StartBroker Pod/quickstart-broker-0: the broker needs a Pod
 )");
 }
 
@@ -54,7 +54,7 @@ TEST(ClusterPlanTest, IgnoresFieldsAddedByServer) {
 
 TEST(ClusterPlanTest, PodWaitsForNodePortToAdvertise) {
   EXPECT_NE(Plan(TestCluster(kExternal), {})
-                .find("ApplyPod Pod/quickstart-broker-0: the object does not exist yet | blocked: Service "
+                .find("StartBroker Pod/quickstart-broker-0: the broker needs a Pod | blocked: Service "
                       "quickstart-external-0 has no node port yet"),
             std::string::npos);
 }
@@ -65,8 +65,7 @@ TEST(ClusterPlanTest, RepairsDrift) {
   Store(live, k8s::kServices, *live["services"].at({"ns", "quickstart-bootstrap"})->body,
         k8s::ReadJson(R"({"spec":{"selector":{"dohle.dev/cluster":"another"}}})"));
   EXPECT_EQ(Plan(cluster, live),
-            "ApplyService Service/quickstart-bootstrap: spec.selector.dohle.dev/cluster differs from the "
-            "desired value\n");
+            "Update Service/quickstart-bootstrap: spec.selector.dohle.dev/cluster is out of date\n");
 }
 
 // Otherwise a new Cluster would become Ready and lose that state a moment later.
@@ -85,8 +84,8 @@ TEST(ClusterPlanTest, ClaimMetadataIsUpdatedInBackground) {
 TEST(ClusterPlanTest, AChangedConfigRestartsTheBrokerWithTheNewFileInPlace) {
   const LiveObjects live = ConvergedObjects(TestCluster());
   EXPECT_EQ(Plan(TestCluster(R"({"config":{"log.retention.hours":"1"}})"), live),
-            R"(ApplyConfigMap ConfigMap/quickstart-config: the brokers' configuration has changed
-ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet
+            R"(UpdateConfig ConfigMap/quickstart-config: the brokers' configuration has changed
+Create ConfigMap/quickstart-config-DIGEST: the Cluster needs this ConfigMap
 RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: config log.retention.hours
 )");
 }
@@ -110,8 +109,8 @@ TEST(ClusterPlanTest, OlderOperatorTemplatesCauseNoRestart) {
   const ClusterResource cluster = TestCluster();
   const LiveObjects live = ObjectsOfOlderOperator(cluster);
   EXPECT_EQ(Plan(cluster, live),
-            "ApplyConfigMap ConfigMap/quickstart-config: the brokers' configuration has changed\n"
-            "ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet\n");
+            "UpdateConfig ConfigMap/quickstart-config: the brokers' configuration has changed\n"
+            "Create ConfigMap/quickstart-config-DIGEST: the Cluster needs this ConfigMap\n");
   resources::Options options;
   options.broker_image = "another";
   EXPECT_EQ(Plan(cluster, ConvergedObjects(cluster), options), "");
@@ -239,8 +238,7 @@ TEST(ClusterPlanTest, MetadataUpdateKeepsSpecOfOlderPod) {
   const LiveObjects live = ObjectsOfOlderOperator(TestCluster());
   const auto steps = PlanCluster(cluster, DesiredObjects(cluster, live, {}), live);
   ASSERT_EQ(steps.size(), 3U) << ToText(steps);
-  EXPECT_EQ(steps[2].description.reason,
-            "metadata.annotations.dohle.dev/desired-state differs from the desired value");
+  EXPECT_EQ(steps[2].description.reason, "metadata.annotations.dohle.dev/desired-state is out of date");
   const Json& applied = *steps[2].apply()->body;
   const OwnedObject& pod = *live.at("pods").begin()->second;
   EXPECT_EQ(applied["spec"], (*pod.body)["spec"]);
@@ -252,7 +250,7 @@ TEST(ClusterPlanTest, RemovesObsoletePodLabelsWithoutRestart) {
       ConvergedObjects(TestCluster(R"({"podTemplate":{"metadata":{"labels":{"team":"x"}}}})"));
   const std::string text = Plan(TestCluster(), live);
   EXPECT_EQ(text.find("RestartBroker"), std::string::npos) << text;
-  EXPECT_NE(text.find("ApplyPod Pod/quickstart-broker-0"), std::string::npos) << text;
+  EXPECT_NE(text.find("StartBroker Pod/quickstart-broker-0"), std::string::npos) << text;
   EXPECT_EQ(Plan(TestCluster(), ConvergedObjects(TestCluster())), "");
 }
 
@@ -273,8 +271,7 @@ TEST(ClusterPlanTest, ComparesRevisionIfPodRecordsNoInputs) {
   Store(live, k8s::kPods, *live["pods"].begin()->second->body,
         k8s::ReadJson(R"({"metadata":{"annotations":{"dohle.dev/pod-settings":null}}})"));
   EXPECT_EQ(Plan(cluster, live),
-            "ApplyPod Pod/quickstart-broker-0: metadata.annotations.dohle.dev/pod-settings differs from the "
-            "desired value\n");
+            "Update Pod/quickstart-broker-0: metadata.annotations.dohle.dev/pod-settings is out of date\n");
   EXPECT_NE(
       Plan(TestCluster(R"({"image":"x"})"), live)
           .find("RestartBroker Pod/quickstart-broker-0: the configuration or the Pod template has changed\n"),
@@ -287,7 +284,7 @@ TEST(ClusterPlanTest, WaitsForTerminatingPod) {
   Store(live, k8s::kPods, *live["pods"].begin()->second->body,
         k8s::ReadJson(R"({"metadata":{"deletionTimestamp":"2026-01-01T00:00:00Z"}})"));
   EXPECT_EQ(Plan(cluster, live),
-            "ApplyPod Pod/quickstart-broker-0: the object must be recreated | blocked: the old object is "
+            "StartBroker Pod/quickstart-broker-0: the broker needs a Pod | blocked: the previous Pod is "
             "still being deleted\n");
 }
 
@@ -309,7 +306,7 @@ TEST(ClusterPlanTest, LeavesForeignObjectsUntouched) {
   service["spec"]["type"] = "ExternalName";
   Store(live, k8s::kServices, service);
   EXPECT_EQ(Plan(cluster, live),
-            "ApplyService Service/quickstart-bootstrap: the Cluster needs the object | blocked: a Service "
+            "Create Service/quickstart-bootstrap: the Cluster needs this Service | blocked: a Service "
             "with this name already exists and does not belong to this Cluster; delete or rename it\n");
   // Nor is another Cluster's object pruned.
   service["metadata"]["name"] = "something";
@@ -323,12 +320,12 @@ TEST(ClusterPlanTest, LeavesForeignObjectsUntouched) {
 TEST(ClusterPlanTest, PrunesServicesOfRemovedListener) {
   const LiveObjects live = ConvergedObjects(TestCluster(kExternal));
   EXPECT_EQ(Plan(TestCluster(), live),
-            R"(ApplyConfigMap ConfigMap/quickstart-config: the brokers' configuration has changed
-ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet
-ApplyService Service/quickstart-brokers: metadata.annotations.dohle.dev/desired-state differs from the desired value
+            R"(UpdateConfig ConfigMap/quickstart-config: the brokers' configuration has changed
+Create ConfigMap/quickstart-config-DIGEST: the Cluster needs this ConfigMap
+Update Service/quickstart-brokers: metadata.annotations.dohle.dev/desired-state is out of date
 RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: listeners
-Prune Service/quickstart-external-0: the Cluster no longer needs the object
-Prune Service/quickstart-external-bootstrap: the Cluster no longer needs the object
+Prune Service/quickstart-external-0: the Cluster no longer needs this Service
+Prune Service/quickstart-external-bootstrap: the Cluster no longer needs this Service
 )");
 }
 

@@ -115,8 +115,8 @@ TEST_F(VolumeStepsTest, AnnotatesSizeOnClaimsThatLackIt) {
   const ClusterResource cluster = TestCluster();
   live_ = ConvergedObjects(cluster);
   EXPECT_EQ(Plan(k10),
-            "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-0: "
-            "metadata.annotations.dohle.dev/size differs from the desired value\n");
+            "Update PersistentVolumeClaim/data-quickstart-0: "
+            "metadata.annotations.dohle.dev/size is out of date\n");
 }
 
 TEST_F(VolumeStepsTest, AddsRemedyToRejectedGrowth) {

@@ -160,7 +160,7 @@ PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Member
 }
 
 PlannedStep WaitingReplacement(int32_t node, std::string reason, Obstacle obstacle) {
-  return BlockedStep({"RenewVolumes", resources::NodeObjectText(node), std::move(reason)},
+  return BlockedStep({"ReplaceVolumes", resources::NodeObjectText(node), std::move(reason)},
                      std::move(obstacle));
 }
 

@@ -14,6 +14,7 @@
 #include "operator/reconcile/observe/state/pod_state.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
+#include "operator/resources/node_text.h"
 #include "operator/resources/pod.h"
 #include "operator/resources/pod_settings.h"
 
@@ -112,6 +113,18 @@ class ObjectPlanner {
     return steps_.updates.emplace_back(ApplyStep(desired, std::move(reason)));
   }
 
+  // Adds a step for an object that is missing, or whose name is still taken.
+  PlannedStep& Create(const DesiredObject& desired) {
+    const int32_t node = desired.resource == k8s::kPods ? NodeOf(desired) : -1;
+    PlannedStep& step =
+        Apply(desired, node < 0 ? fmt::format("the Cluster needs this {}", desired.resource.kind)
+                                : fmt::format("the {} needs a Pod", resources::ComponentOf(node)));
+    step.description.action = node < 0                       ? "Create"
+                              : resources::IsDedicated(node) ? "StartController"
+                                                             : "StartBroker";
+    return step;
+  }
+
   bool IsDeletedUnderPod(const ObjectKey& key) const {
     const Claim* claim =
         key.resource == k8s::kPersistentVolumeClaims ? nodes_.FindClaim(key.name.name) : nullptr;
@@ -123,14 +136,14 @@ class ObjectPlanner {
     wanted_.insert({key.resource.plural, key.name});
     const OwnedObject* object = FindLive(live_, key.resource, key.name);
     if (object == nullptr) {
-      std::get<ApplyObject>(Apply(desired, "the object does not exist yet").action).creates = true;
+      std::get<ApplyObject>(Create(desired).action).creates = true;
     } else if (!BelongsToCluster(object->meta, cluster_.meta)) {
-      Apply(desired, "the Cluster needs the object").obstacle = Obstacle::NeedsUser(fmt::format(
+      Create(desired).obstacle = Obstacle::NeedsUser(fmt::format(
           "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
           desired.resource.kind));
     } else if (object->meta.deleting() && !IsDeletedUnderPod(key)) {
-      Apply(desired, "the object must be recreated").obstacle =
-          Obstacle::Brief("the old object is still being deleted");
+      Create(desired).obstacle =
+          Obstacle::Brief(fmt::format("the previous {} is still being deleted", desired.resource.kind));
     } else if (desired.resource == k8s::kPods) {
       ChangePod(desired, *object);
     } else {
@@ -138,22 +151,25 @@ class ObjectPlanner {
     }
   }
 
-  // Explains an update whose first difference is at `path`.
-  std::string UpdateReason(const k8s::Resource& resource, const OwnedObject& object,
-                           const std::string& path) const {
-    if (resource == k8s::kConfigMaps && path.starts_with("data."))
-      return "the brokers' configuration has changed";
-    if (resource == k8s::kPersistentVolumeClaims && path.ends_with(resources::kRemovalAnnotation)) {
-      const auto reason = removal_reasons_.find(NodeOf(object.meta));
-      if (reason != removal_reasons_.end()) return reason->second;
+  // Describes an update whose first difference is at `path`, if it means more to users than that field's name.
+  void Explain(const OwnedObject& object, const std::string& path, PlannedStep* step) const {
+    const k8s::Resource& resource = step->object()->resource;
+    const auto removal = removal_reasons_.find(NodeOf(object.meta));
+    if (resource == k8s::kConfigMaps && path.starts_with("data.")) {
+      step->description.action = "UpdateConfig";
+      step->description.reason = "the brokers' configuration has changed";
+    } else if (resource == k8s::kPersistentVolumeClaims && path.ends_with(resources::kRemovalAnnotation) &&
+               removal != removal_reasons_.end()) {
+      step->description.action = "MarkClaim";
+      step->description.reason = removal->second;
     }
-    return fmt::format("{} differs from the desired value", path);
   }
 
   void Change(const DesiredObject& desired, const OwnedObject& object) {
     const auto path = FirstDifference(desired.body, *object.body);
     if (!path) return;
-    PlannedStep& step = Apply(desired, UpdateReason(desired.resource, object, *path));
+    PlannedStep& step = Apply(desired, fmt::format("{} is out of date", *path));
+    Explain(object, *path, &step);
     // Readiness does not wait for the PodDisruptionBudget, which follows the state of the replicas, or for
     // the metadata of claims and Pods.
     const bool metadata_only =
@@ -223,7 +239,8 @@ class ObjectPlanner {
         // The versions of a kind share one entry in `live_`, and the API server may serve only one of them.
         const std::string version = resource->ApiVersion();
         if (k8s::FindString(*object->body, "apiVersion", version) != version) continue;
-        steps_.prunes.push_back(PruneStep(*resource, object->meta, "the Cluster no longer needs the object"));
+        steps_.prunes.push_back(PruneStep(
+            *resource, object->meta, fmt::format("the Cluster no longer needs this {}", resource->kind)));
       }
     }
   }
@@ -253,7 +270,7 @@ ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<Desire
 PlannedStep ApplyStep(const DesiredObject& desired, std::string reason) {
   const ObjectKey key = KeyOf(desired);
   PlannedStep step{
-      {fmt::format("Apply{}", key.resource.kind), ObjectText(key), std::move(reason)},
+      {"Update", ObjectText(key), std::move(reason)},
       ApplyObject{.key = key, .body = std::make_shared<const Json>(desired.body), .exact = desired.exact}};
   if (desired.blocked_by) step.obstacle = Obstacle::Brief(*desired.blocked_by);
   return step;
