@@ -422,10 +422,11 @@ BalanceSteps AwaitRestore(const Membership& membership, const Topology* topology
   const BalanceGoals goals = GoalsOf(membership, *topology);
   for (const NodeId id : goals.drained) {
     if (goals.temporary_drain ? !DrainBlocker(*topology, id) : ReplicasOn(*topology, id) == 0) continue;
-    planned.steps.push_back(BlockedStep(
-        {"MoveReplicas", resources::NodeObjectText(id.value()),
-         goals.temporary_drain ? membership.broker_replacement.reason : "the broker is being removed"},
-        Obstacle::Brief("the restore must finish first, because no replica moves until then")));
+    planned.steps.push_back(
+        BlockedStep({"MoveReplicas", resources::NodeObjectText(id.value()),
+                     goals.temporary_drain ? membership.broker_replacement.current.reason
+                                           : "the broker is being removed"},
+                    Obstacle::Brief("the restore must finish first, because no replica moves until then")));
   }
   return planned;
 }

@@ -55,7 +55,7 @@ BalanceSteps Balancer::Plan(const BalancerInput& input) {
     if (goals.temporary_drain && drains && membership.Find(goals.drained.front().value())->runs) {
       // The history is left out, because the replicas have to move again when the broker is back.
       planned = PlanBalance(cluster, *input.topology, std::move(goals), throttle,
-                            membership.broker_replacement.reason);
+                            membership.broker_replacement.current.reason);
     } else if (!goals.temporary_drain && (drains || stable) && membership.brokers().size() > 1) {
       planned = PlanWithHistory(input, std::move(goals), throttle);
     } else {

@@ -116,12 +116,12 @@ ReplaceVolumes Broker/0: volume data must change from storage class slow to fast
 
 // The quorum may need the vote of the stopped broker.
 TEST_F(VolumeReplacementStepsTest, RestartsStoppedBrokerIfClusterIsUnreachableAndAnotherIsDown) {
-  resources::Member stopped;
-  stopped.removal = resources::Removal::kStopping;
-  Membership membership{.members = {stopped, {.id = 1}}};
-  EXPECT_EQ(NextReplacementState(stopped, membership, nullptr), resources::Removal::kDraining);
-  membership.nodes.by_id[1].pod.ready = true;
-  EXPECT_EQ(NextReplacementState(stopped, membership, nullptr), resources::Removal::kStopping);
+  using enum resources::Removal;
+  const auto next = [](bool others_ready) {
+    return NextReplacementStage(ReplacementTrigger::kPlanned, kStopping, Node(), others_ready, nullptr);
+  };
+  EXPECT_EQ(next(false), kDraining);
+  EXPECT_EQ(next(true), kStopping);
 }
 
 TEST_F(VolumeReplacementStepsTest, DoesNotMoveReplicaThatFitsOnNoDisk) {

@@ -12,6 +12,7 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
 #include "operator/reconcile/decide/plan/safety.h"
+#include "operator/reconcile/decide/volumes/replacement_stages.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_text.h"
 
@@ -260,9 +261,12 @@ class HealPlanner {
 
   void ReplaceVolumes(const HealNode& broker, const DiskFailure& failure) {
     if (RefuseRepeatedWipe(broker, failure)) return;
-    const Intent intent =
-        failure.all_claims || failure.has_lost_node ? Intent::kWipe : Intent::kWipeDirectory;
-    std::optional<Obstacle> obstacle = ReplacementObstacle(broker, intent, failure.has_lost_node);
+    const Replacement replacement{failure.all_claims || failure.has_lost_node
+                                      ? ReplacementTrigger::kFailedDisk
+                                      : ReplacementTrigger::kFailedDirectory,
+                                  failure.description};
+    std::optional<Obstacle> obstacle =
+        ReplacementObstacle(broker, ReleaseIntent(replacement.trigger), failure.has_lost_node);
     const char* outlook =
         obstacle ? "" : " The operator replaces the volume, and the data is copied from the other nodes.";
     plan_.node_problems.push_back(
@@ -271,18 +275,13 @@ class HealPlanner {
       if (!obstacle && !claim->deleting) plan_.wipes[claim->name] = failure.cause + " " + claim->uid;
     }
     const bool permitted = !obstacle;
-    const size_t earlier_steps = plan_.steps.size();
     if (permitted && plan_.wipes != input_.wipes)
       obstacle = Obstacle::Brief("the operator must record the replacement first");
-    for (const Claim* claim : failure.claims) {
-      if (!claim->deleting) Add(DeleteStep(intent, *claim, "ReplaceClaim", failure.description), obstacle);
+    for (PlannedStep& step :
+         ReleaseVolumes(replacement, broker, /*runs=*/false, failure.claims, input_.topology)) {
+      Add(std::move(step), obstacle);
+      wiping_ = wiping_ || permitted;
     }
-    // Kubernetes keeps a claim for as long as a scheduled Pod uses it.
-    if (const PodState& pod = broker.pod; pod.exists() && !pod.deleting && !pod.node.empty()) {
-      const char* action = resources::IsDedicated(broker.id.value()) ? "ReplaceController" : "ReplaceBroker";
-      Add(DeleteStep(intent, pod, action, failure.description), obstacle);
-    }
-    wiping_ = wiping_ || (permitted && plan_.steps.size() > earlier_steps);
   }
 
   const HealingInput& input_;

@@ -19,7 +19,7 @@
 // It only reports a broker that exited with kDamagedDataExitCode, a log directory that is full or write-protected, and a
 // claim that would be replaced for the same cause as last time.
 //
-// To replace a claim, the operator deletes it together with its Pod. The broker then starts with its old ID
+// This planner decides when a claim is replaced, and volumes/replacement_stages.h returns the steps. The broker then starts with its old ID
 // on an empty volume and copies its replicas from the other brokers. If the first claim is replaced, all
 // others are replaced too, because a broker does not format a new metadata directory next to old log
 // directories. Healing first waits for spec.healing.replaceAfterSeconds, because the volume may come back. A

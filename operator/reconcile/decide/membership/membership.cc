@@ -316,6 +316,12 @@ bool MustKeepClaims(const ClusterResource& cluster, const Topology* topology) {
 // Returns false if a Pod that was created now would wait for a claim that is being deleted.
 bool CanRun(const Node& node) { return node.pod.exists() || !node.has_terminating_claim(); }
 
+bool AreOtherBrokersReady(const Membership& membership, int32_t id) {
+  return std::ranges::all_of(membership.brokers(), [&](const Member& other) {
+    return other.id == id || membership.nodes[other.id].pod.ready;
+  });
+}
+
 Quorum NewClusterQuorum(const ClusterResource& cluster) {
   const int32_t dedicated = cluster.spec.controllers.dedicated_replicas();
   const int32_t combined = cluster.spec.controllers.combined_replicas().value_or(
@@ -356,15 +362,17 @@ void AddExistingBrokers(const ClusterResource& cluster, const Members& recorded,
   membership->broker_replacement =
       ChooseVolumeReplacement(cluster, *membership, Role::kBroker, topology, scope.storage);
   if (const VolumeReplacementPlan& plan = membership->broker_replacement; plan.node) {
-    DOHLE_CHECK(leaving.empty() || (plan.down && !membership->IsLeaving(*plan.node)));
+    DOHLE_CHECK(leaving.empty() ||
+                (plan.current.trigger == ReplacementTrigger::kGivenUp && !membership->IsLeaving(*plan.node)));
   }
 
   for (Member& member : membership->members) {
     const Node& node = membership->nodes[member.id];
     const bool replacing = membership->IsReplacingVolumes(member.id);
-    member.removal = replacing
-                         ? NextReplacementState(member, *membership, topology)
-                         : NextRemoval(cluster, member, membership->IsLeaving(member.id), node.pod, topology);
+    member.removal =
+        replacing ? NextReplacementStage(membership->broker_replacement.current.trigger, member.removal, node,
+                                         AreOtherBrokersReady(*membership, member.id), topology)
+                  : NextRemoval(cluster, member, membership->IsLeaving(member.id), node.pod, topology);
     if (member.removal == Removal::kDone && MustKeepClaims(cluster, topology))
       member.last_copy = resources::LastCopy::kPossible;
     const bool stops = member.removal == Removal::kStopping || member.removal == Removal::kDone;

@@ -228,14 +228,8 @@ PlannedStep StopStep(const ClusterResource& cluster, const Membership& membershi
                 fmt::format("the annotation {} lists this node", resources::kStopAnnotation));
   }
   if (cluster.spec.hibernated) return stop(Intent::kDelete, "spec.hibernated is set");
-  if (membership.IsReplacingVolumes(member.id)) {
-    const VolumeReplacementPlan& plan = membership.replacement(member.role());
-    if (!broker) return stop(Intent::kStopRemoved, plan.reason + ", and the controller has left the quorum");
-    PlannedStep step = stop(plan.down ? Intent::kStopGivenUp : Intent::kStopDrained,
-                            plan.reason + ", and no partition depends on the broker");
-    std::get<Wish>(step.action).given_up = plan.down;
-    return step;
-  }
+  if (membership.IsReplacingVolumes(member.id))
+    return StopForReplacement(membership.replacement(member.role()).current, membership.nodes[member.id]);
   DOHLE_CHECK(membership.IsLeaving(member.id));
   return stop(Intent::kStopRemoved, broker ? "the broker has been drained and is being removed"
                                            : "the controller has left the quorum and is being removed");

@@ -7,12 +7,10 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/common/kafka/topology_queries.h"
-#include "operator/reconcile/decide/plan/safety.h"
 #include "operator/reconcile/decide/volumes/volume_size.h"
 #include "operator/reconcile/decide/volumes/volume_steps.h"
 #include "operator/reconcile/decide/volumes/volume_trial.h"
 #include "operator/resources/names.h"
-#include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -36,35 +34,6 @@ bool WaitsForLeavingBrokers(const Membership& membership, const VolumeReplacemen
   if (resources::IsDedicated(replacement.node) || membership.leaving.empty()) return false;
   // A further removal state on the claims could make a refused list of zones look accepted.
   return !replacement.down || membership.IsLeaving(replacement.node) || !membership.zone_refusal.empty();
-}
-
-PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Member& member,
-                                     const VolumeReplacementPlan& plan, const Nodes& nodes,
-                                     const Topology* topology) {
-  const Node& node = nodes[member.id];
-  const bool broker = member.role() == Role::kBroker;
-  std::optional<Obstacle> obstacle;
-  if (topology == nullptr || !member.runs) {
-    obstacle = Judge(Intent::kReleaseVolumes, node, topology, {.given_up = plan.down});
-  } else if (!broker || !RejectsNewReplicas(*topology, node.id)) {
-    obstacle = Obstacle::Brief(broker ? "the broker must be cordoned first, so that it gets no new replicas"
-                                      : "the controller must leave the quorum first");
-  } else {
-    // The balance planner drains the broker and reports its progress.
-    if (DrainBlocker(*topology, node.id)) return {};
-    obstacle = Judge(Intent::kStopDrained, node, topology).value_or(Obstacle{});
-    if (node.may_have_last_copy()) obstacle->text += "; see its log";
-  }
-  if (obstacle) return {WaitingReplacement(member.id, plan.reason, *obstacle)};
-  const char* safety =
-      broker ? "no partition depends on the old volume" : "the controller has left the quorum";
-  PlannedSteps steps;
-  for (const VolumeState& state : VolumesToReplace(cluster, member, nodes)) {
-    steps.push_back(DeleteStep(Intent::kReleaseVolumes, state.claim, "DeleteClaim",
-                               fmt::format("{}, and {}", plan.reason, safety)));
-    std::get<Wish>(steps.back().action).given_up = plan.down;
-  }
-  return steps;
 }
 
 }  // namespace
@@ -120,26 +89,6 @@ VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, co
   return plan;
 }
 
-Removal NextReplacementState(const Member& member, const Membership& membership, const Topology* topology) {
-  if (membership.broker_replacement.down) return Removal::kStopping;
-  const bool stopping = member.removal == Removal::kStopping,
-             has_pod = membership.nodes[member.id].pod.exists();
-  const bool others_ready = std::ranges::all_of(membership.brokers(), [&](const Member& other) {
-    return other.id == member.id || membership.nodes[other.id].pod.ready;
-  });
-  // The cluster may be unreachable because the quorum lacks this broker's vote, so start it again if another
-  // broker is down too. A broker that still runs is not stopped without a check.
-  if (topology == nullptr)
-    return stopping && others_ready && !has_pod ? Removal::kStopping : Removal::kDraining;
-  const Node& node = membership.nodes[member.id];
-  if (member.removal != Removal::kDraining && !stopping) return Removal::kDraining;
-  // A broker that is shutting down cannot report its cordon or its logs, so it must be judged like a stopped one.
-  const bool needed = stopping && (!has_pod || node.pod.deleting)
-                          ? MustStartAgain(node, *topology)
-                          : DrainBlocker(*topology, node.id) || Judge(Intent::kStopDrained, node, topology);
-  return needed ? Removal::kDraining : Removal::kStopping;
-}
-
 PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,
                                     const Topology* topology) {
   PlannedSteps steps;
@@ -148,8 +97,11 @@ PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Member
     if (plan.node) {
       const Member* member = membership.Find(*plan.node);
       DOHLE_CHECK(member != nullptr);
-      steps = Concatenate(std::move(steps),
-                          CurrentReplacementSteps(cluster, *member, plan, membership.nodes, topology));
+      const VolumeStates volumes = VolumesToReplace(cluster, *member, membership.nodes);
+      std::vector<const Claim*> claims;
+      for (const VolumeState& volume : volumes) claims.push_back(&volume.claim);
+      steps = Concatenate(std::move(steps), ReleaseVolumes(plan.current, membership.nodes[member->id],
+                                                           member->runs, claims, topology));
     }
     for (const VolumeReplacementPlan::Waiting& waiting : plan.waiting) {
       steps.push_back(WaitingReplacement(waiting.node, waiting.reason, waiting.obstacle));
@@ -157,11 +109,6 @@ PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Member
     }
   }
   return steps;
-}
-
-PlannedStep WaitingReplacement(int32_t node, std::string reason, Obstacle obstacle) {
-  return BlockedStep({"ReplaceVolumes", resources::NodeObjectText(node), std::move(reason)},
-                     std::move(obstacle));
 }
 
 }  // namespace dohle::reconcile

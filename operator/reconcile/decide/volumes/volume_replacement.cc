@@ -11,7 +11,6 @@
 #include "lib/base/check.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/common/kafka/topology_queries.h"
-#include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/decide/plan/safety.h"
 #include "operator/resources/names.h"
 
@@ -21,22 +20,6 @@ namespace {
 // The highest acceptable disk usage. The balancer, which refills the broker after the replacement, has the
 // same limit (balancing/balance_goals.h).
 constexpr double kMaxDiskUsage = 0.85;
-
-// Returns true if another broker could take over the replica that broker `id` has of `partition`.
-bool HasOtherDestination(const Topology& topology, const PartitionInfo& partition, NodeId id) {
-  // Returns true if a replica other than the moving one is in the rack of `broker`.
-  const auto shares_rack = [&](const BrokerInfo* broker) {
-    return std::ranges::any_of(partition.replicas, [&](NodeId other) {
-      const BrokerInfo* holder = FindBroker(topology, other);
-      return other != id && holder != nullptr && broker != nullptr && holder->rack == broker->rack;
-    });
-  };
-  const bool any_rack = !topology.keeps_racks || shares_rack(FindBroker(topology, id));
-  return std::any_of(topology.brokers.begin(), topology.brokers.end(), [&](const BrokerInfo& broker) {
-    return broker.id != id && !broker.fenced && !broker.cordoned && !Has(partition.replicas, broker.id) &&
-           (any_rack || !shares_rack(&broker));
-  });
-}
 
 // Returns a temporary reason not to start replacing a broker's volumes.
 std::optional<std::string> BrokerStartBlocker(const Topology& topology, const VolumeReplacement& replacement,
@@ -211,26 +194,12 @@ VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> case
     DOHLE_CHECK(!plan.node && (topology != nullptr || one.in_progress));
     DOHLE_CHECK(one.in_progress || members.size() > 1);
     plan.node = one.node;
-    plan.reason = one.reason;
-    plan.down = one.down;
+    plan.current = {one.down ? ReplacementTrigger::kGivenUp : ReplacementTrigger::kPlanned, one.reason};
     wait = dedicated ? fmt::format("the volume of controller {} is replaced first", one.node)
                      : fmt::format("the volumes of broker {} are replaced first", one.node);
   }
   DOHLE_CHECK(plan.waiting.size() + (plan.node ? 1 : 0) == cases.size());
   return plan;
-}
-
-std::optional<std::string> DrainBlocker(const Topology& topology, NodeId id) {
-  if (!RejectsNewReplicas(topology, id)) return "the broker has not been cordoned yet";
-  int64_t left = 0, moving = 0;
-  for (const PartitionInfo& partition : topology.partitions) {
-    if (!Has(partition.replicas, id)) continue;
-    if (partition.reassigned()) ++moving;
-    if (HasOtherDestination(topology, partition, id)) ++left;
-  }
-  if (moving > 0) return fmt::format("the brokers are still copying {}", CountText(moving, "replica"));
-  if (left > 0) return fmt::format("{} must still move to other brokers", CountText(left, "replica"));
-  return std::nullopt;
 }
 
 }  // namespace dohle::reconcile

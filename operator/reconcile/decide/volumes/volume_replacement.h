@@ -1,5 +1,5 @@
-// Plans the replacement of volumes that cannot be changed in place, because they must shrink or move to
-// another storage class. The same procedure serves deleted claims and `kubectl dohle replace-volumes`.
+// Decides when the volumes of a node are replaced because they must shrink or move to another storage class, or because
+// the user has deleted a claim or has run `kubectl dohle replace-volumes`. replacement_stages.h carries that out.
 //
 // One broker at a time is drained, stopped and started again on new volumes. The other
 // brokers hold its replicas in the meantime. The Balancer (balancing/balancer.h) plans those moves.
@@ -23,6 +23,7 @@
 #include "operator/api/cluster.h"
 #include "operator/reconcile/common/kafka/topology.h"
 #include "operator/reconcile/decide/plan/planned_step.h"
+#include "operator/reconcile/decide/volumes/replacement_stages.h"
 #include "operator/reconcile/decide/volumes/volume_size.h"
 #include "operator/reconcile/observe/state/claim.h"
 #include "operator/resources/member.h"
@@ -50,9 +51,8 @@ struct VolumeReplacement {
 };
 
 struct VolumeReplacementPlan {
-  std::optional<int32_t> node;  // The node whose volumes are replaced now, if any.
-  std::string reason;
-  bool down = false;                // See VolumeReplacement::down.
+  std::optional<int32_t> node;      // The node whose volumes are replaced now, if any.
+  Replacement current;              // It describes the replacement of `node`.
   std::optional<int32_t> checking;  // The waiting node that is next once its new volumes have been checked.
   // A node whose replacement cannot proceed yet.
   struct Waiting {
@@ -74,8 +74,5 @@ VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> case
                                              const std::vector<int32_t>& members, const Topology* topology,
                                              std::optional<std::string> hold,
                                              std::optional<int32_t> departing = std::nullopt);
-
-// Returns why the drain of broker `id` has not ended. It must be cordoned, and all movable replicas must have moved.
-std::optional<std::string> DrainBlocker(const Topology& topology, NodeId id);
 
 }  // namespace dohle::reconcile

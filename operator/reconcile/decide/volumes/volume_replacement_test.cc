@@ -23,7 +23,7 @@ std::string Plan(const std::vector<VolumeReplacement>& cases, const Topology* to
                  const std::optional<std::string>& hold = std::nullopt) {
   const VolumeReplacementPlan plan = PlanVolumeReplacements(cases, members, topology, hold);
   std::string text;
-  if (plan.node) text += fmt::format("{}: {}\n", *plan.node, plan.reason);
+  if (plan.node) text += fmt::format("{}: {}\n", *plan.node, plan.current.reason);
   for (const auto& waiting : plan.waiting) {
     text += fmt::format("{}: {} | {}{}\n", waiting.node, waiting.reason, waiting.obstacle.text,
                         waiting.obstacle.kind == Obstacle::Kind::kBrief ? "" : " (permanent)");
