@@ -8,6 +8,7 @@
 #include "lib/kafka/registry_views.h"
 #include "operator/reconcile/controllers/topic/topic_status.h"
 #include "operator/reconcile/decide/config/live_config_plan.h"
+#include "operator/reconcile/observe/state/existing_settings.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -1,6 +1,6 @@
-# Pure functions that apply spec.config without restarts, and keep the settings that a spec omits.
+# Pure functions that apply spec.config without restarts.
 dohle_library(reconcile_config
-  SRCS existing_settings.cc live_config_plan.cc replication_defaults.cc
+  SRCS live_config_plan.cc replication_defaults.cc
   DEPS reconcile_membership)
 
 dohle_test(reconcile_config_test

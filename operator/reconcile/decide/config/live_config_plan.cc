@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "operator/api/config_value.h"
+#include "operator/reconcile/observe/state/existing_settings.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/live_config.h"
 #include "operator/resources/names.h"
@@ -87,18 +88,6 @@ LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& r
 
 ObjectKey SettingsRecordOf(const ClusterResource& cluster) {
   return {k8s::kConfigMaps, {cluster.meta.name.ns, resources::ConfigMapName(cluster.meta.name.name)}};
-}
-
-ConfigValues RememberedLiveConfig(const ClusterResource& cluster, const LiveObjects& live) {
-  const OwnedObject* map = FindLive(live, k8s::kConfigMaps, SettingsRecordOf(cluster).name);
-  if (map == nullptr) return {};
-  ConfigValues values;
-  const Json json = k8s::ReadJson(map->meta.Annotation(resources::kLiveConfigAnnotation));
-  if (!json.is_object()) return values;
-  for (const auto& [key, value] : json.items()) {
-    if (value.is_string()) values[key] = value.get<std::string>();
-  }
-  return values;
 }
 
 std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const LiveObjects& live,

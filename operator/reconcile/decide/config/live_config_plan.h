@@ -35,9 +35,6 @@ LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& r
 // Returns the ConfigMap that holds the record of the operator's settings.
 ObjectKey SettingsRecordOf(const ClusterResource& cluster);
 
-// Returns the record of the operator's settings from that ConfigMap.
-ConfigValues RememberedLiveConfig(const ClusterResource& cluster, const LiveObjects& live);
-
 // Writes the updated record into the ConfigMap in `desired`, and returns the steps that change the dynamic
 // configuration, if any. `more` holds temporary settings in addition to the spec, namely the replication
 // throttle. The throttle gets its own step, because the brokers may reject a value in the spec. A removed

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/decide/membership/testing/test_objects.h"
+#include "operator/reconcile/observe/state/existing_settings.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -5,8 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/decide/config/existing_settings.h"
 #include "operator/reconcile/decide/membership/testing/test_objects.h"
+#include "operator/reconcile/observe/state/existing_settings.h"
 
 namespace dohle::reconcile {
 namespace {

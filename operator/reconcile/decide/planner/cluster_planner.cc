@@ -32,6 +32,7 @@
 #include "operator/reconcile/decide/volumes/unbound_claims.h"
 #include "operator/reconcile/decide/volumes/volume_steps.h"
 #include "operator/reconcile/decide/volumes/volume_trial.h"
+#include "operator/reconcile/observe/state/existing_settings.h"
 #include "operator/reconcile/observe/state/live_objects.h"
 #include "operator/reconcile/observe/state/node.h"
 #include "operator/resources/names.h"

@@ -218,14 +218,10 @@ PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<Des
 }
 
 PlannedSteps ReportKeptVolumes(const ClusterResource& cluster) {
-  const Json spec = k8s::ReadJson(cluster.stated_spec);
-  const Json* stated = k8s::Find(spec, "storage.volumes");
   PlannedSteps steps;
-  if (stated == nullptr || !stated->is_array()) return steps;
+  if (!cluster.listed_volumes) return steps;
   for (const api::StorageVolume& volume : cluster.spec.storage.volumes) {
-    if (std::any_of(stated->begin(), stated->end(),
-                    [&](const Json& one) { return FindString(one, "name") == volume.name; }))
-      continue;
+    if (std::ranges::count(*cluster.listed_volumes, volume.name) > 0) continue;
     steps.push_back(
         BlockedStep({"RemoveVolume", ObjectText(cluster),
                      fmt::format("spec.storage.volumes does not list volume {}", volume.name)},

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "lib/base/status.h"
@@ -19,7 +20,10 @@ struct ClusterResource {
   api::ClusterSpec spec;
   // The validation errors of the spec.
   std::vector<api::FieldError> errors;
-  api::RawJson stated_spec;      // The spec as it is stored in the API server.
+  // The spec as it is stored in the API server. Only this directory reads it, and all later stages use the typed fields.
+  api::RawJson stated_spec;
+  // The names in the stated storage.volumes, if that list exists. `spec` also has the volumes that were removed from it.
+  std::optional<std::vector<std::string>> listed_volumes;
   bool brokers_omitted = false;  // True if `stated_spec` has no `brokers`.
   api::StringPairs kept_config;  // The entries of `spec.config` that `stated_spec` no longer contains.
   api::Protections protections;  // The protections in `spec`, and those that `stated_spec` omits.

@@ -119,6 +119,10 @@ void ResolveSpec(const Json& earlier, ClusterResource* cluster) {
   Json& spec = object["spec"];
   if (!cluster->stated_spec.empty()) spec = k8s::ReadJson(cluster->stated_spec);
   cluster->brokers_omitted = !IsStated(spec, "brokers");
+  cluster->listed_volumes.reset();
+  if (IsStated(spec, "storage.volumes")) cluster->listed_volumes.emplace();
+  for (const Json& volume : k8s::FindList(spec, "storage.volumes"))
+    cluster->listed_volumes->push_back(k8s::FindString(volume, "name"));
   cluster->omitted_object_storage.clear();
   if (spec.is_object() || spec.is_null()) {
     KeepBrokers(earlier, &spec);

@@ -1,4 +1,4 @@
-#include "operator/reconcile/decide/config/existing_settings.h"
+#include "operator/reconcile/observe/state/existing_settings.h"
 
 #include <fmt/format.h>
 
@@ -12,7 +12,6 @@
 
 #include "absl/strings/str_split.h"
 #include "operator/api/quantity.h"
-#include "operator/reconcile/decide/config/live_config_plan.h"
 #include "operator/reconcile/observe/state/claim.h"
 #include "operator/reconcile/observe/state/internal_tls.h"
 #include "operator/reconcile/observe/state/live_objects.h"
@@ -29,6 +28,11 @@ namespace dohle::reconcile {
 namespace {
 
 using k8s::Json;
+
+const OwnedObject* FindConfigMap(const ClusterResource& cluster, const LiveObjects& live) {
+  return FindLive(live, k8s::kConfigMaps,
+                  {cluster.meta.name.ns, resources::ConfigMapName(cluster.meta.name.name)});
+}
 
 // Summarises the claims of one volume over all nodes.
 struct ExistingVolume {
@@ -76,7 +80,7 @@ void UpdateVolumeSettings(const ClusterResource& cluster, const ExistingVolume& 
 // Returns the properties that the operator last wrote for the user, without the operator's own defaults.
 Json ConfigOfConfigMap(const ClusterResource& cluster, const LiveObjects& live) {
   Json config = RememberedLiveConfig(cluster, live);
-  const OwnedObject* map = FindLive(live, k8s::kConfigMaps, SettingsRecordOf(cluster).name);
+  const OwnedObject* map = FindConfigMap(cluster, live);
   const Json* data = map == nullptr ? nullptr : k8s::Find(*map->body, "data");
   if (data == nullptr || !data->is_object()) return config;
   api::ClusterSpec large;
@@ -96,10 +100,9 @@ Json ConfigOfConfigMap(const ClusterResource& cluster, const LiveObjects& live) 
 Json ReconstructSettings(const ClusterResource& cluster, const LiveObjects& live,
                          const ExistingNodes& nodes) {
   Json settings = {{"config", ConfigOfConfigMap(cluster, live)}};
-  const bool lists_volumes = k8s::Find(k8s::ReadJson(cluster.stated_spec), "storage.volumes") != nullptr;
   for (const auto& [name, volume] : nodes.broker_volumes) {
     // A claim that the spec does not list blocks its node (adoption/volume_identity.h).
-    if (!lists_volumes ||
+    if (!cluster.listed_volumes ||
         std::ranges::count(cluster.spec.storage.volumes, name, &api::StorageVolume::name) > 0)
       settings["storage"]["volumes"].push_back({{"name", name}});
   }
@@ -176,8 +179,7 @@ void UpdateObjectStorage(const ClusterResource& cluster, const Nodes& records, J
 
 // The first volume holds the metadata log, and the claims do not record which volume that is.
 void RequireVolumeOrder(const ExistingNodes& nodes, ClusterResource* cluster) {
-  if (nodes.broker_volumes.size() < 2) return;
-  if (k8s::Find(k8s::ReadJson(cluster->stated_spec), "storage.volumes") != nullptr) return;
+  if (nodes.broker_volumes.size() < 2 || cluster->listed_volumes) return;
   std::vector<std::string> names;
   for (const auto& [name, volume] : nodes.broker_volumes) names.push_back(name);
   cluster->errors.push_back(
@@ -201,6 +203,18 @@ void RefuseStaticQuorum(const Nodes& records, ClusterResource* cluster) {
 }
 
 }  // namespace
+
+resources::ConfigValues RememberedLiveConfig(const ClusterResource& cluster, const LiveObjects& live) {
+  const OwnedObject* map = FindConfigMap(cluster, live);
+  if (map == nullptr) return {};
+  resources::ConfigValues values;
+  const Json json = k8s::ReadJson(map->meta.Annotation(resources::kLiveConfigAnnotation));
+  if (!json.is_object()) return values;
+  for (const auto& [key, value] : json.items()) {
+    if (value.is_string()) values[key] = value.get<std::string>();
+  }
+  return values;
+}
 
 ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects& live) {
   const Nodes records = ObserveNodes(cluster, live);

@@ -1,10 +1,11 @@
 // Resolves a Cluster's omitted fields against its claims and its ConfigMap. `status.effective` records only
 // the requested values, and it is missing if the Cluster was deleted and created again on its retained
-// claims. The function is pure and may be called on any thread.
+// claims. The functions are pure and may be called on any thread.
 #pragma once
 
-#include "operator/reconcile/decide/plan/object_steps.h"
 #include "operator/reconcile/observe/state/cluster_resource.h"
+#include "operator/reconcile/observe/state/live_objects.h"
+#include "operator/resources/broker_config.h"
 
 namespace dohle::reconcile {
 
@@ -14,5 +15,8 @@ namespace dohle::reconcile {
 // the spec nor `status.effective` gives their order, or if the security settings cannot be applied safely. In the
 // result, `spec.internal_tls` is always set.
 ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects& live);
+
+// Returns the dynamic settings that the operator has applied to the brokers, as the Cluster's ConfigMap records them.
+resources::ConfigValues RememberedLiveConfig(const ClusterResource& cluster, const LiveObjects& live);
 
 }  // namespace dohle::reconcile
