@@ -67,7 +67,8 @@ struct ControllerContext {
 struct LocatedCluster {
   // It is null if the Cluster is not cached, and all other fields except `ignored` and `outage` are then empty.
   std::shared_ptr<const ClusterResource> resource;
-  // The address of a ready broker. It is unset if none is ready, or if the operator has no certificate yet.
+  // The address of a ready broker. It is unset if none is ready, if the status has no cluster id yet, or if the
+  // operator has no certificate yet.
   std::optional<KafkaAddress> address;
   std::shared_ptr<const ClusterCredentials> credentials;  // It is null if the Cluster has no certificates.
   std::string outage;  // Explains why the Cluster cannot be observed, or is "".

@@ -167,7 +167,8 @@ LocatedCluster ClusterController::Locate(const k8s::ObjectName& name) const {
   const std::vector<PodState> pods = ReadyBrokers(name);
   located.tiering = TieringReportsOf(cluster->spec, samples_ ? samples_(ToString(name)) : nullptr,
                                      context_.env.clock.Now(), pods);
-  if (pods.empty()) return located;
+  // The marks and the backup's records name the cluster id, so nothing may be created in Kafka before it is known.
+  if (pods.empty() || cluster->status.cluster_id.empty()) return located;
   StatusOr<KafkaAddress> address =
       ProbeAddress(*cluster, ReadInternalTls(*cluster, LiveOf(name)), pods.front(), addressing_,
                    OperatorSecurity(credentials_, cluster->meta));

@@ -66,6 +66,8 @@ bool LacksReadyVoters(const ClusterResource& cluster, const std::vector<PodState
   return unready > 0 && 2 * unready >= total;
 }
 
+bool IsReadyBroker(const PodState& pod) { return pod.ready && pod.role() == Role::kBroker; }
+
 bool IsRecovering(const ClusterResource& cluster) {
   return cluster.status.quorum_recovery && !cluster.status.quorum_recovery->request.empty();
 }
@@ -78,7 +80,12 @@ KafkaObserver::KafkaObserver(Dependencies dependencies)
 std::optional<KafkaObservation> KafkaObserver::Take(std::shared_ptr<const ClusterResource> cluster,
                                                     std::shared_ptr<const ClientSecurity> security,
                                                     env::MonotonicTime pass_began) {
-  if (cluster->meta.generation != meta_.generation || cluster->meta.annotations != meta_.annotations)
+  const bool has_broker =
+      std::ranges::any_of(LivePods(*cluster, dependencies_.live(cluster->meta.name)), IsReadyBroker);
+  // An observation from before the first broker was ready would report that none answers.
+  const bool first_broker = !std::exchange(has_ready_broker_, has_broker) && has_broker;
+  if (first_broker || cluster->meta.generation != meta_.generation ||
+      cluster->meta.annotations != meta_.annotations)
     ++version_;
   meta_ = cluster->meta;
   if (IsRecovering(*cluster)) voters_.clear();  // A recovery replaces the voters.
@@ -110,7 +117,7 @@ KafkaObserver::Request KafkaObserver::NewRequest(
   const InternalTlsState tls = ReadInternalTls(*cluster, live);
   Request request{cluster, LivePods(*cluster, live), {}, FailedPreconditionError("no broker is ready")};
   for (const PodState& pod : request.pods) {
-    if (!pod.ready || pod.role() != Role::kBroker) continue;
+    if (!IsReadyBroker(pod)) continue;
     StatusOr<KafkaAddress> address =
         ProbeAddress(*cluster, tls, pod, dependencies_.cluster.options.addressing, security);
     if (address.ok()) {

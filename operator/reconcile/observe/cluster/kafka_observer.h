@@ -89,8 +89,9 @@ class KafkaObserver : public std::enable_shared_from_this<KafkaObserver> {
   TieredTopicSearch tiered_topics_;
   UnreachableVoterTracker unreachable_voters_;
 
-  k8s::ObjectMeta meta_;  // The Cluster of the last call of Take().
-  int64_t version_ = 0;   // It is incremented to invalidate all observations that have already started.
+  k8s::ObjectMeta meta_;           // The Cluster of the last call of Take().
+  bool has_ready_broker_ = false;  // True if a broker was ready in that call.
+  int64_t version_ = 0;  // It is incremented to invalidate all observations that have already started.
   std::optional<env::MonotonicTime> observing_since_;  // It is set while an observation is in progress.
   bool pass_waits_ = false;                            // True if the last pass had no observation.
   bool polling_ = false;
