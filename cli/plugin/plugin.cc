@@ -8,7 +8,6 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "cli/plugin/cluster_progress.h"
 #include "cli/plugin/events.h"
 #include "cli/plugin/plugin_text.h"
@@ -47,6 +46,16 @@ Json Annotate(std::string_view key, const std::string& value) {
   return {{"metadata", {{"annotations", std::move(annotations)}}}};
 }
 
+// Returns the entries of the stop annotation, which are ids of nodes or "*".
+std::set<std::string> StoppedNodes(const Json& cluster) {
+  const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(cluster);
+  std::set<std::string> stopped;
+  if (!meta.ok()) return stopped;
+  for (const std::string_view id : NonEmptyParts(meta->Annotation(resources::kStopAnnotation)))
+    stopped.emplace(id);
+  return stopped;
+}
+
 struct Change {
   Json patch;
   std::string message;
@@ -54,20 +63,20 @@ struct Change {
 
 // Returns the change for stop and start. Starting single nodes fails while all are stopped, because neither
 // spec.hibernated nor the annotation "*" can express the result.
-StatusOr<Change> StopOrStart(const PluginCommand& command, const k8s::ObjectMeta& cluster, bool hibernated) {
+StatusOr<Change> StopOrStart(const PluginCommand& command, const k8s::ObjectMeta& cluster,
+                             const Json& object) {
+  const bool hibernated = k8s::FindBool(object, "spec.hibernated", false);
   const std::string name = ToString(cluster.name);
   const bool stop = command.action == Action::kStop;
   if (command.all && stop)
     return Change{{{"spec", {{"hibernated", true}}}}, fmt::format("{}: the brokers will be stopped\n", name)};
   std::set<std::string> stopped;
   if (!command.all) {
-    for (const std::string_view id : NonEmptyParts(cluster.Annotation(resources::kStopAnnotation)))
-      stopped.emplace(id);
+    stopped = StoppedNodes(object);
     if (!stop && (hibernated || stopped.contains("*"))) {
       return InvalidArgumentError(
           "cannot start single brokers while all brokers are stopped. Run `{} start {} all`, and then stop "
-          "those "
-          "that should not run",
+          "those that should not run",
           command.program, cluster.name.name);
     }
   }
@@ -84,23 +93,23 @@ StatusOr<Change> StopOrStart(const PluginCommand& command, const k8s::ObjectMeta
                 fmt::format("{}: stopped brokers: {}\n", name, stopped.empty() ? "none" : Joined(stopped))};
 }
 
-// Returns true if the status of `cluster` has the word `plan_id`, in a field of its own or in a message.
-bool NamesPlan(const Json& cluster, const std::string& plan_id) {
-  const Json* status = k8s::Find(cluster, "status");
-  const std::string text = status == nullptr ? "" : k8s::WriteJson(*status);
-  return absl::StrContains(text, fmt::format("\"{}\"", plan_id)) ||
-         absl::StrContains(text, fmt::format(" {} ", plan_id));
+bool HasPlan(const Json& cluster, const std::string& plan_id) {
+  constexpr std::array kPaths = {"status.balance.planId", "status.quorumRecovery.planId",
+                                 "status.upgrade.planId", "status.volumePlanId"};
+  return std::ranges::any_of(kPaths, [&](const char* path) {
+    return !plan_id.empty() && k8s::FindString(cluster, path) == plan_id;
+  });
 }
 
 // Returns an error if the nodes that `command` should restart are stopped, because a restart does not start them.
 Status CheckRunning(const PluginCommand& command, const Json& cluster) {
   DOHLE_ASSIGN_OR_RETURN(const k8s::ObjectMeta meta, k8s::ReadMeta(cluster));
-  const std::vector<std::string_view> stopped = NonEmptyParts(meta.Annotation(resources::kStopAnnotation));
-  if (k8s::FindBool(cluster, "spec.hibernated", false) || std::ranges::count(stopped, "*") > 0) {
+  const std::set<std::string> stopped = StoppedNodes(cluster);
+  if (k8s::FindBool(cluster, "spec.hibernated", false) || stopped.contains("*")) {
     return FailedPreconditionError("the Cluster {0} is stopped. Run `{1} start {0} all` to start it",
                                    meta.name.name, command.program);
   }
-  if (command.all || std::ranges::count(stopped, command.brokers.front()) == 0) return OkStatus();
+  if (command.all || !stopped.contains(command.brokers.front())) return OkStatus();
   return FailedPreconditionError("node {0} is stopped. Run `{1} start {2} {0}` to start it",
                                  command.brokers.front(), command.program, meta.name.name);
 }
@@ -110,7 +119,7 @@ StatusOr<Change> ChangeFor(const PluginCommand& command, const Json& object, int
   const std::string name = ToString(cluster.name);
   switch (command.action) {
     case Action::kApprove:
-      if (!NamesPlan(object, command.plan_id)) {
+      if (!HasPlan(object, command.plan_id)) {
         return MakeStatus(
             StatusCode::kNotFound,
             "the Cluster {0} has no plan with the id {1}. Run `{2} status {0}` to see what waits for "
@@ -134,7 +143,7 @@ StatusOr<Change> ChangeFor(const PluginCommand& command, const Json& object, int
                     fmt::format("{}: the maintenance windows are open until {}\n", name, until)};
     }
     default:
-      return StopOrStart(command, cluster, k8s::FindBool(object, "spec.hibernated", false));
+      return StopOrStart(command, cluster, object);
   }
 }
 
@@ -212,9 +221,7 @@ bool ListsNode(const Json& cluster, const std::string& node) {
       if (std::to_string(k8s::FindInt(listed, "id", -1)) == node) return true;
     }
   }
-  const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(cluster);
-  return meta.ok() &&
-         std::ranges::count(NonEmptyParts(meta->Annotation(resources::kStopAnnotation)), node) > 0;
+  return StoppedNodes(cluster).contains(node);
 }
 
 // Returns the latest problem of local mode's manifests, or "" if it has been corrected. The operator repeats the event

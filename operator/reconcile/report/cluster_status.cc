@@ -185,7 +185,7 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
   if (s.plan.deferred.restarts > 0)
     return {false, kReasonWaitingForWindow, "A rolling restart waits for a maintenance window."};
   if (summary == nullptr) return NotObserved(s);
-  return {false, kReasonUpToDate, "The cluster matches its spec."};
+  return {false, kReasonUpToDate, "The operator has nothing to change."};
 }
 
 // Returns true if all brokers serve, and only background work such as balancing is left.

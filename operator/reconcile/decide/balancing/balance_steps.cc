@@ -236,10 +236,12 @@ Approved DeferUntilWindow(const Topology& topology, const BalanceGoals& goals, A
 BalanceVerdict VerdictOf(const Approved& approval, const RemainingMoves& remaining) {
   const BalancePlan& plan = approval.plan;
   if (remaining.partitions > 0) return {kReasonMovingReplicas, "Partitions are being reassigned."};
-  if (approval.unapproved) return {kReasonWaitingForApproval, "The moves in status.plan wait for approval."};
+  if (approval.unapproved)
+    return {kReasonWaitingForApproval, "The moves that `kubectl dohle plan` lists wait for approval."};
   if (approval.deferred) return {kReasonWaitingForWindow, "The moves wait for a maintenance window."};
   if (!plan.load_wait_reason.empty()) return {kReasonPending, AsSentence(plan.load_wait_reason)};
-  if (!plan.blocks.empty()) return {kReasonStepBlocked, "Some replicas cannot be placed. See status.plan."};
+  if (!plan.blocks.empty())
+    return {kReasonStepBlocked, "Some replicas cannot be placed. Run `kubectl dohle plan` to see why."};
   return {kReasonUpToDate, "Every broker has its share of the replicas."};
 }
 
