@@ -1,11 +1,16 @@
 // Decides whether a follower can append its leader's batches without missing a tombstone or a transaction marker
 // (see storage/files/compaction_state.h).
 //
-// That is safe if the follower's log reaches the offset below which the leader has removed such records. It is
-// also safe if the whole log was copied from the leader's current version, as a new replica does. In any other
-// case, the follower must first rebuild its log (see repair/replica_rebuilder.h).
+// Compaction on the leader eventually removes tombstones and markers. A follower that has an old record and
+// never receives its tombstone would keep a deleted key. Appending is therefore safe in only two cases:
+// - The follower's log reaches the offset below which the leader has removed tombstones and markers.
+// - The follower has copied its whole log from the current version of the leader's log, as a new replica
+//   does.
 //
-// The class is a pure state machine. It is not stored, so a restart during a copy leads to a rebuild.
+// In any other case, the follower must first rebuild its log (see repair/replica_rebuilder.h).
+//
+// The class is a pure state machine. Its state is kept only in memory, so a follower that restarts during a
+// copy has to rebuild its log.
 #pragma once
 
 #include <optional>
@@ -25,8 +30,8 @@ class CopySource {
     std::optional<storage::CompactionState> leader;  // Apache Kafka sends none.
     Offset log_end{0};
     bool log_is_empty = false;
-    // True if the topic is compacted or the response starts with a gap. It counts only if `leader` is absent,
-    // because Dohle also serves the gaps of lost records.
+    // True if the topic is compacted or the response starts with a gap. The field is used only if `leader` is
+    // absent. A Dohle leader reports compaction explicitly, and its gaps can also come from lost records.
     bool suggests_compaction = false;
   };
   struct Decision {
@@ -40,7 +45,8 @@ class CopySource {
   void OnRebuilt(Version version) { version_ = version; }
 
  private:
-  std::optional<Version> version_;  // It is set if all batches of the log come from this version.
+  // The version of the leader's log from which all local batches were copied, if there is such a version.
+  std::optional<Version> version_;
 };
 
 }  // namespace dohle::replica

@@ -1,4 +1,5 @@
-// Collects everything that is known or suspected about damage in one replica, and decides what follows.
+// Collects the known and the suspected damage in one replica. It decides which ranges to verify, when to
+// attempt a repair, and how to respond to fetches in the meantime.
 //
 // Every reader of the log reports here: fetches, ListOffsets, the group coordinator, the cleaner, recovery
 // and the scrubber. ReplicaRepairer takes the resulting checks and repairs from here and reports their
@@ -92,17 +93,19 @@ class DamageTracker {
   // Records damage that has been seen. Returns false if it was already known or if the list is full.
   bool Add(const storage::Damage& damage);
 
-  // Records that compaction cannot explain the gap `damage`, so that readers wait for it like for a loss of Load().
+  // Marks the known gap `damage` as lost records, because compaction cannot explain it. Readers then wait for
+  // its repair, as they do for the missing ranges that Load() has recorded (see DecideRead()).
   void MarkLost(const storage::Damage& damage);
 
   // Forgets the damage outside [local_start_offset, log_end_offset).
   void Trim(Offset local_start_offset, Offset log_end_offset);
 
-  // Decides how to respond to a fetch at `offset`. `can_wait` is false for the repair of another replica.
+  // Decides how to respond to a fetch at `offset`. `can_wait` is false if another broker sends the fetch to
+  // repair its own replica. Such a fetch is never asked to retry.
   //
-  // A consumer never skips the records that Load() or MarkLost() has reported as lost while their repair can still
-  // succeed. A follower skips them only after all replicas have responded for kMaxRetriableMs without providing them,
-  // because the high watermark may be unable to advance without that follower.
+  // Load() and MarkLost() mark some gaps as lost records. A consumer never skips such a gap while its repair
+  // can still succeed. A follower skips the gap once all replicas have responded for kMaxRetriableMs without
+  // providing the records, because the high watermark may be unable to advance without that follower.
   ReadDecision DecideRead(Offset offset, bool can_wait, bool from_follower = false) const;
 
   // Decides how to respond to a fetch whose read of the log has just failed. Returns true if the client
@@ -116,10 +119,12 @@ class DamageTracker {
   //   not retry forever.
   bool ExpectsRepair() const;
 
-  // Returns true if any damage is known for which retention and compaction must wait. They wait neither for an
-  // abandoned repair, nor for one that has had kMaxFailures attempts and needs the space that they can free.
+  // Returns true if retention and compaction must wait because a repair is pending. Two kinds of repair do
+  // not count:
+  // - The repair has been abandoned.
+  // - The repair has had kMaxFailures attempts and lacks disk space, which retention and compaction can free.
   bool HasRepairableDamage() const;
-  // Returns the lowest offset of such damage, or INT64_MAX if there is none.
+  // Returns the lowest offset of the damage that HasRepairableDamage() counts, or INT64_MAX if there is none.
   Offset FirstRepairableOffset() const;
   // Returns the lowest damaged offset from `from` on, even if its repair was abandoned, or INT64_MAX if there
   // is none.
@@ -184,8 +189,8 @@ class DamageTracker {
     State state = State::kRepairPending;
     bool lost = false;  // True if the range is a gap that compaction cannot explain.
     bool reported = false;
-    bool needs_space =
-        false;  // True if the attempts continue, but no longer delay the maintenance of the log.
+    // True if the repair is waiting for disk space. Retention and compaction then do not wait for it.
+    bool needs_space = false;
     int attempts = 0;
     int failures = 0;
     int64_t first_attempt_ms = kNever;

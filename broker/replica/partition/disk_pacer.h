@@ -1,12 +1,17 @@
 // Paces the writes to one log directory, so that event loops and small writers rarely wait for its disk.
 //
-// The kernel would let gigabytes of dirty pages build up, and then block every thread that writes. The pacer instead
-// sends new records to the disk on a thread of its own. The writers take turns, and only a few megabytes are in
-// flight, so a sync of the metadata log finds a short queue. A writer whose records pile up must pause.
+// Without pacing, the kernel lets gigabytes of dirty pages build up, and then blocks every thread that
+// writes. The pacer instead starts the write-back of new records early, on a thread of its own. The writers
+// take turns, and only a few megabytes are in flight, so a sync of the metadata log does not wait behind a
+// long disk queue. The bytes of a writer that still wait for the disk are its backlog. A writer whose backlog
+// is too large must pause.
 //
-// Every task that appends to segments does so with a PacedWriter: leaders, followers, restores, compaction, repairs,
-// moves and recalls. Background writers have a backlog of their own, and get a quarter of the turns while clients need
-// the disk, so that they neither stall the clients nor starve. Write-back makes nothing durable, so it replaces no flush.
+// Every task that appends to segments uses a PacedWriter: leaders, followers, restores, compaction, repairs,
+// moves between log directories and recalls from tiered storage. Background writers, for which no client
+// waits, have a separate queue. They get a quarter of the turns while clients need the disk, so that they
+// neither stall the clients nor starve.
+//
+// Write-back does not make records durable, so the logs must still be flushed.
 #pragma once
 
 #include <atomic>
@@ -30,10 +35,12 @@ struct PacingLimits {
   // `dirty_bytes` must be at least 2048.
   explicit PacingLimits(uint64_t dirty_bytes);
 
-  // Returns how long a writer must pause after it has appended `bytes`. It has `own_bytes` waiting for the disk, and
-  // the directory has `all_bytes` from `writers` writers. The result grows exponentially with the excess, so the
-  // backlog settles at a small multiple of its limit for any disk and any number of connections. It is at most
-  // `longest`, so that a hanging disk blocks no task for ever.
+  // Returns how long a writer must pause after it has appended `bytes`. `own_bytes` is the backlog of that
+  // writer, and `all_bytes` is the total backlog of the directory's `writers` writers.
+  //
+  // The pause grows exponentially as a backlog exceeds its limit. The backlog therefore settles at a small
+  // multiple of the limit, for any disk and any number of connections. The result is at most `longest`, so
+  // that a hanging disk blocks no task for ever.
   absl::Duration Pause(uint64_t bytes, uint64_t own_bytes, uint64_t all_bytes, size_t writers,
                        absl::Duration longest = absl::Seconds(1)) const;
 
@@ -47,14 +54,16 @@ struct PacingLimits {
 enum class WritePriority : uint8_t {
   kBackground,  // No client waits for the writer. It may be a follower outside the ISR.
   kLeader,
-  // It gets twice the share of a leader. It must keep up with its own leader, or the ISR would shrink.
+  // An in-sync follower gets twice the disk bandwidth of a leader, because the ISR shrinks if the follower
+  // cannot keep up.
   kInSyncFollower,
 };
 
 // The class is thread-safe, and must be owned by a shared_ptr.
 class DiskPacer : public std::enable_shared_from_this<DiskPacer> {
  public:
-  // Receives a failed write-back as a device failure, on an I/O thread. It must not block or call the pacer.
+  // The callback for a failed write-back. It runs on an I/O thread, and receives a status that is marked as a
+  // device failure. It must not block or call the pacer.
   using OnFailure = std::function<void(Status)>;
 
   // The threads for the directory `path` come from `pool`. `pool` and `clock` must outlive all calls.
@@ -65,16 +74,18 @@ class DiskPacer : public std::enable_shared_from_this<DiskPacer> {
   void Stop();
   // Returns the number of bytes that wait for the disk.
   uint64_t backlog_bytes() const;
-  // Returns the total time for which the disk has written back the records of leaders and in-sync followers, or has
-  // made one of them pause. It excludes flushes, which occupy even a lightly loaded disk, and background writers, which
-  // use whatever bandwidth remains.
+  // Returns the total time for which the disk has been busy with client traffic. That is the time spent on
+  // writing back the records of leaders and in-sync followers, and on any write-back while one of them had to
+  // pause. The remaining write-back of background writers does not count, because they use whatever bandwidth
+  // is left. Flushes do not count either, because they occupy even a lightly loaded disk.
   absl::Duration busy_time() const;
 
  private:
   friend class PacedWriter;
   struct Account;
   struct Range {
-    std::weak_ptr<env::File> file;  // A file is closed only after a sync or a deletion, and is then skipped.
+    // Write-back skips the range if its file has been closed, which happens only after a sync or a deletion.
+    std::weak_ptr<env::File> file;
     uint64_t position = 0;
     uint64_t length = 0;
   };
@@ -83,7 +94,8 @@ class DiskPacer : public std::enable_shared_from_this<DiskPacer> {
     Range range;
   };
 
-  // The accounts of either the background writers or the others.
+  // The writers that take turns at the disk. There is one queue for background writers, and one for all
+  // others.
   struct Queue {
     std::deque<std::shared_ptr<Account>> turns;
     uint64_t backlog_bytes = 0;
@@ -95,12 +107,15 @@ class DiskPacer : public std::enable_shared_from_this<DiskPacer> {
   void SetPriority(const std::shared_ptr<Account>& account, WritePriority priority)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Queue& QueueOf(const Account& account) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Removes the backlog of `account`, or lets it keep its turn until it has none.
+  // Drops the queued ranges of `account` after its writer has flushed or ended. If the account is already
+  // waiting for a turn, its ranges are instead written back completely.
   void Forget(Account& account);
   bool IsDue(const Account& account) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Takes the next range of the writer whose turn it is. Returns nothing if no writer is due or the window is full.
+  // Takes the next range of the writer whose turn it is. Returns nothing if no writer waits for a turn, or if
+  // PacingLimits::window_bytes are already in flight.
   std::optional<InFlight> TakeTurn();
-  // Fills the window, waits for its oldest range, and submits itself again while there is work. Blocks.
+  // Starts write-backs until PacingLimits::window_bytes are in flight, and blocks until the oldest one has
+  // finished. It then submits itself to the thread pool again if work remains.
   void Pump();
   void WriteBack(const Range& range, bool wait);
 
@@ -109,13 +124,15 @@ class DiskPacer : public std::enable_shared_from_this<DiskPacer> {
   env::BlockingPool& light_pool_;
   env::BlockingPool& heavy_pool_;
   env::BlockingPool& pump_pool_;
-  // True from the moment at which a backlog exceeds the window until the disk has caught up.
+  // Becomes true when a writer's backlog exceeds `window_bytes` or a queue's backlog exceeds
+  // `directory_bytes`. It stays true until the disk has caught up.
   std::atomic<bool> saturated_{false};
-  // An append was slow shortly before this time, for example because another process saturates the disk.
+  // The disk counts as busy until this time, because a recent append was slow. That happens, for example, if
+  // another process saturates the disk.
   std::atomic<env::MonotonicTime> slow_until_{env::MonotonicTime()};
   std::deque<InFlight> window_;  // Only Pump() uses it.
-  env::MonotonicTime step_began_ =
-      env::MonotonicTime::Max();  // Only Pump() uses it. It is Max() while there is no work.
+  // The start of the current write-back step, or Max() while there is no work. Only Pump() uses it.
+  env::MonotonicTime step_began_ = env::MonotonicTime::Max();
 
   mutable Mutex mutex_;  // It also guards the accounts.
   OnFailure on_failure_ ABSL_GUARDED_BY(mutex_);
@@ -138,28 +155,32 @@ class PacedWriter {
   ~PacedWriter() { MoveTo(nullptr); }
 
   DiskPacer* pacer() const { return pacer_.get(); }
-  // Returns the threads for the appends that must not run on an event loop. No sync or cold read occupies them, and a
-  // writer without a backlog does not share them with one that has a backlog. The writer must have a pacer.
+  // Returns the thread pool for appends that must not run on an event loop. Syncs and uncached reads never
+  // use this pool. Writers with a backlog and writers without one get separate pools, so that the former
+  // cannot delay the latter. The writer must have a pacer.
   env::BlockingPool& append_pool() const;
   // Continues on another disk.
   void MoveTo(std::shared_ptr<DiskPacer> pacer);
-  // Schedules the write-back of whatever was appended to `segment` since the previous call. Returns the time for which
-  // the caller must not append again, which it spends outside any lane. `segment` may be null.
+  // Schedules the write-back of the bytes that were appended to `segment` since the previous call. Returns
+  // how long the caller must pause before its next append. The caller must not hold a lane during that pause.
+  // `segment` may be null.
   absl::Duration OnAppend(storage::Segment* segment, WritePriority priority);
   // Calls OnAppend() for a background writer, and sleeps for its result. The caller must hold no lane.
   env::Task<void> Pace(storage::Segment* segment);
   // Records that a flush has written the records.
   void OnFlush();
 
-  // These methods surround an append. BeginAppend() returns the current time. IsDiskBusy() returns true if an append
-  // that begins at that time could wait for the disk.
+  // Call BeginAppend() before an append, and pass the time that it returns to the other two methods.
+  // IsDiskBusy() returns true if the append could have to wait for the disk. Call EndAppend() after the
+  // append, so that the pacer notices a slow disk.
   env::MonotonicTime BeginAppend() const { return pacer_ ? pacer_->clock_.Now() : env::MonotonicTime(); }
   bool IsDiskBusy(env::MonotonicTime now) const;
   void EndAppend(env::MonotonicTime began) const;
 
  private:
   std::shared_ptr<DiskPacer> pacer_;
-  std::shared_ptr<DiskPacer::Account> account_;  // It is null until the writer has completed a step.
+  // The account is created when the segment first grows past a multiple of PacingLimits::step_bytes.
+  std::shared_ptr<DiskPacer::Account> account_;
 };
 
 }  // namespace dohle::replica

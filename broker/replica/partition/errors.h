@@ -1,8 +1,9 @@
 // Defines the errors of broker/replica. Every operation that can fail reports that in a Status, and an OK status
 // always means that the operation took effect. The functions are pure.
 //
-// A refusal is a decision of the replication protocol, and carries the Kafka error for the client. Every other
-// status has the same meaning as in broker/storage, and its code determines the Kafka error:
+// A "refusal" is a status with which the broker deliberately rejects a request. It carries the Kafka error
+// code for the client. Every other status has the same meaning as in broker/storage, and its code determines
+// the Kafka error:
 //
 //   kFailedPrecondition  NOT_LEADER_OR_FOLLOWER      This broker has another role, or the replica was removed.
 //   kResourceExhausted   KAFKA_STORAGE_ERROR         The disk is full, or no file descriptor is available.
@@ -32,8 +33,9 @@ bool IsRefusal(const Status& status);
 // Returns the Kafka error for `status`, which is kNone if the status is OK.
 kafka::ErrorCode ErrorCodeOf(const Status& status);
 
-// Returns true if `appended`, the result of an append, refuses the batch itself, so that a retry cannot succeed.
-// The batch is then not in the log. Examples are a wrong sequence number and a fenced producer epoch.
+// Takes the result of an append. Returns true if the batch itself was rejected, so that a retry cannot
+// succeed. The batch is then not in the log. Examples are a wrong sequence number and a fenced producer
+// epoch.
 bool IsBatchRejected(const Status& appended);
 // Returns true if `waited`, the result of Partition::WaitUntilCommitted(), shows that the records are committed.
 // That includes records that have reached fewer replicas than min.insync.replicas.

@@ -47,9 +47,9 @@ class FutureReplica {
   env::Task<std::unique_ptr<storage::FutureLog>> Begin(std::unique_ptr<storage::FutureLog> future);
   // Copies the next chunk of the log. Only one coroutine may call this method and ReplaceLog().
   env::Task<MoveStep> CopyChunk(int64_t now_ms);
-  // Makes announced_directory_id() return the destination. The caller calls this when the copy has caught up,
-  // because the controller must know the new directory before the logs are swapped (KIP-858). It does nothing
-  // unless the destination is still `to`.
+  // Makes announced_directory_id() return the destination `to`. Call it when the copy has caught up, because
+  // the controller must know the new directory before the logs are swapped (KIP-858). Does nothing if the
+  // move has ended or now has another destination.
   env::Task<void> Announce(DirectoryId to);
   // Replaces the current log with the future log in `to`. Returns the old log, whose directory now has a
   // "-delete" name that contains `unique`. Returns null if the replacement failed or has to wait, or if the

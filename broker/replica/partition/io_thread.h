@@ -8,7 +8,8 @@
 
 namespace dohle::replica {
 
-// Larger appends run on an I/O thread, because they can take tens of milliseconds if the disk is busy.
+// Appends of more than this size run on an I/O thread instead of the event loop, because they can take tens
+// of milliseconds if the disk is busy.
 inline constexpr size_t kQuicklyWrittenBytes = 128 << 10;
 
 // Does the same as env::RunBlocking(), but deduces the result type and accepts work without a result. `work`

@@ -1,8 +1,18 @@
-// Decides which records a partition accepts while its topic grows without breaking the order of its keys, and when
-// it hands the moved keys over to its children (see lib/kafka/key_order.h). It also collects the evidence for each
-// partitioner.
+// Keeps the records of each key in order while partitions are added to a topic. Each partition of such a
+// topic has a KeyGate, which decides whether the leader accepts a produced batch. The terms are those of
+// lib/kafka/key_order.h:
+// - A "growth" is an increase of the partition count. It moves some keys from each old partition, the
+//   "parent", to new partitions, its "children".
+// - The "barrier" of a parent is the offset below which the parent has all of its records of the moved keys.
+// - A child is "closed", which makes producers queue its records, until its parent has a barrier. That period
+//   is the "switch".
+// - A record is "late" if a producer still sends it to the parent after the barrier was set.
 //
-// This class is a pure state machine, and belongs to the lane of its partition. Times are monotonic milliseconds.
+// The gate also compares the produced keys with each known partitioner, to find out which one the producers
+// use.
+//
+// This class is a pure state machine, and belongs to the lane of its partition. Times are monotonic
+// milliseconds.
 #pragma once
 
 #include <array>
@@ -30,12 +40,14 @@ struct KeyStatistics {
 struct KeyProducer {
   std::string_view client_id = {};
   std::string_view host = {};
-  // True if the producer refreshes its metadata when it is disconnected, and queues records during the pause.
+  // True if the producer's client library can cope with added partitions. Such a library refreshes its
+  // metadata when it is disconnected, and queues the records for a new partition until that partition accepts
+  // them.
   bool follows_growth = true;
   int64_t throttle_ms = 0;  // The time for which a quota keeps the producer from sending.
 };
 
-// Holds a leader's report to the controller during a growth.
+// The report that a leader sends to the controller while partitions are being added to its topic.
 struct KeyProgress {
   struct Barrier {
     int32_t count = 0;  // KeyGrowth::to
@@ -44,54 +56,74 @@ struct KeyProgress {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   kafka::MatchingKeys matching_keys = {};
   std::vector<Barrier> barriers;
-  // For each partitioner with kKeysMismatch, the last producer whose key has contradicted it.
+  // For each partitioner that a recent key has ruled out (kKeysMismatch), the name of the last producer that
+  // sent such a key.
   std::array<std::string, kafka::kPartitioners.size()> mismatching_producers = {};
 };
 
 class KeyGate {
  public:
-  // A parent sets its barrier when no moved key has arrived for this long.
+  // After partitions were added, an old partition sets its barrier once it has received no record of a moved
+  // key for this long.
   static constexpr int64_t kQuietMs = 5'000;
-  // It waits no longer than this, because the records that are queued for the children expire eventually.
+  // An old partition sets its barrier after this time even if moved keys keep arriving. The producers are
+  // queuing records for the new partitions in the meantime, and those records would eventually expire.
   static constexpr int64_t kMaxSwitchMs = 30'000;
-  // A producer that has refreshed its metadata may still send old batches, so accepted records disconnect
-  // their producers no more often than this.
+  // A producer that sends a moved key to the old partition is disconnected, so that it refreshes its
+  // metadata. A partition does that at most once in this interval, because a producer may still send batches
+  // that it had built before the refresh.
   static constexpr int64_t kRefreshIntervalMs = 2'000;
-  // Every client refreshes its metadata within this time. A producer that still sends late records afterwards chooses
-  // its partitions itself, so a disconnect would not change them.
+  // Every client refreshes its metadata within this time. A producer that still sends moved keys to the old
+  // partition afterwards chooses its partitions itself. It is no longer disconnected, because that would not
+  // help.
   static constexpr int64_t kMaxMetadataAgeMs = 600'000;
-  // A key that contradicts a partitioner counts for this long, and the name of a producer is reported for as long.
+  // A key that a partitioner would have sent elsewhere rules that partitioner out for this long. The
+  // statistics also list the name of a producer for this long.
   static constexpr int64_t kMismatchMs = 600'000;
 
   struct Verdict {
-    bool retry = false;    // The partition is closed, or the batch was scanned with other settings.
-    bool late = false;     // A key of the batch has been handed over.
-    bool refuse = false;   // The batch must not be stored, but it may be a duplicate of one that is.
-    bool refresh = false;  // The batch may be stored, but its producer seems to have missed the growth.
+    // True if the producer must retry, because this new partition is still closed or because the keys were
+    // scanned with other topic settings.
+    bool retry = false;
+    // True if the batch has a key that has moved to a new partition, and has arrived after the barrier was
+    // set.
+    bool late = false;
+    // True if the batch must not be appended. It can still be acknowledged as the duplicate of a stored
+    // batch.
+    bool refuse = false;
+    // True if the producer seems not to know the new partitions, and should be made to refresh its metadata.
+    bool refresh = false;
   };
 
   // Configure() must precede the other calls.
   explicit KeyGate(PartitionIndex partition) : partition_(partition) {}
 
-  // Applies the topic's settings. Followers call it too, so that elections cannot prolong a switch.
+  // Applies the topic's settings. Followers call this too, so that the deadline for the barrier
+  // (kMaxSwitchMs) does not start again when a follower becomes the leader.
   void Configure(std::shared_ptr<const kafka::KeyOrder> order, int64_t now_ms);
-  // Judges a batch on the leader. A closed child stores the batch of a producer that cannot wait, unless the topic refuses
-  // late records.
+  // Decides how the leader handles a produced batch. A new partition that is still closed normally asks the
+  // producer to retry. If the producer cannot queue records (see KeyProducer::follows_growth), the partition
+  // accepts the batch instead, unless the topic is configured to refuse late records.
   Verdict Judge(const storage::ScannedKeys& keys, const KeyProducer& producer, LeaderEpoch epoch,
                 int64_t now_ms);
-  // Counts the records of a late batch that has turned out to be no duplicate.
+  // Adds the moved records of a batch to the statistics of late records. Call it if Judge() has found the
+  // batch late and the log has not recognised it as a duplicate.
   void CountLateRecords(const storage::ScannedKeys& keys, const KeyProducer& producer, int64_t now_ms);
-  // Returns the barriers that the metadata lacks, or that are beyond the end of the leader's log. It must be called
-  // regularly during a switch.
+  // Sets this partition's barrier when it is due, and returns the leader's report to the controller. The
+  // report contains a barrier that the metadata does not have yet. It also lowers any stored barrier that is
+  // beyond `log_end`. Call this regularly while partitions are being added.
   KeyProgress Advance(LeaderEpoch epoch, Offset log_end, Offset high_watermark, int64_t now_ms);
 
   KeyStatistics Statistics(int64_t now_ms) const;
-  // Returns true once one key of each batch is enough to notice a wrong partitioner.
+  // Returns true once the gate has sampled so many keys that one key per batch is enough from now on to
+  // notice a wrong partitioner.
   bool has_enough_samples() const { return samples_ >= 256; }
 
  private:
   struct Evidence {
-    uint64_t fingerprints = 0;  // The keys since the last mismatch.
+    // Has a bit for each key that has matched the partitioner since the last mismatch (see
+    // storage::KeyMatches).
+    uint64_t fingerprints = 0;
     int64_t mismatch_until_ms = INT64_MIN;
     std::string mismatching_producer = {};
   };
@@ -106,7 +138,8 @@ class KeyGate {
     std::map<std::string, int64_t> until_ms_;
   };
 
-  // A leader starts the wait again in each epoch, because the controller may have refused its barrier.
+  // Discards the barrier and restarts the wait of kQuietMs if `epoch` is a new leader epoch. The controller
+  // may have refused the barrier of the earlier epoch.
   void EnterEpoch(LeaderEpoch epoch, int64_t now_ms);
   void AddEvidence(const storage::ScannedKeys& keys, const KeyProducer& producer, int64_t now_ms);
 
@@ -114,14 +147,17 @@ class KeyGate {
   std::shared_ptr<const kafka::KeyOrder> order_;
   bool closed_ = false;
   bool is_parent_ = false;
-  int32_t switching_to_ = 0;  // KeyGrowth::to of the growth that lacks this partition's barrier, or 0.
+  // The new partition count while the metadata lacks this partition's barrier for a growth, and otherwise 0.
+  int32_t switching_to_ = 0;
 
   LeaderEpoch epoch_ = kNoLeaderEpoch;
   int64_t quiet_at_ms_ = 0;
   int64_t deadline_ms_ = 0;
   int64_t next_refresh_ms_ = 0;
   int64_t last_refresh_ms_ = INT64_MIN;  // No producer is disconnected after this time.
-  bool sealed_ = false;  // True if the moved keys are late, although the metadata has no barrier yet.
+  // True once this leader has stopped waiting for moved keys. Further ones count as late, although the
+  // metadata does not have the barrier yet.
+  bool sealed_ = false;
   std::optional<Offset> barrier_;  // The barrier of this epoch.
 
   std::array<Evidence, kafka::kPartitioners.size()> evidence_ = {};

@@ -36,8 +36,8 @@ class LeaderState {
   Offset LowWatermark() const {
     return replication_.LowWatermark(local_.log().log_start_offset(), context_.broker_state);
   }
-  // Returns true if a batch from an unknown producer must be rejected, because this leadership is young and
-  // an earlier batch of that producer may still arrive (see FirstBatchTracker).
+  // Returns true if a batch from an unknown producer must be rejected, because this broker has only recently
+  // become the leader and an earlier batch of that producer may still arrive (see FirstBatchTracker).
   bool ShouldWaitForEarlierBatch(ProducerId producer);
 
   // Applies newer metadata in which this broker is still the leader, and counts a completed ISR change.

@@ -39,8 +39,9 @@ class StorageListener {
   // Reports any other storage failure. `what` names the operation that failed, such as "append".
   virtual void RequestFailed(const TopicPartition& partition, std::string_view what,
                              const Status& failure) = 0;
-  // These two report changes that a start can learn only from a checkpoint. The high watermark of a log has risen from
-  // 0, or its log start offset has risen.
+  // These two methods report that the checkpoint files should be written soon, because the change would
+  // otherwise be unknown after a restart. The first is called when the high watermark of a log rises from 0,
+  // and the second when its log start offset has risen.
   virtual void FirstRecordsCommitted() {}
   virtual void LogStartAdvanced() {}
   // Requests space for a write to `directory`, as storage::DiskReserve::Claim() does. Unlike the other methods,
@@ -79,20 +80,23 @@ class LocalLog {
   uint32_t repair_count() const { return repair_count_.load(std::memory_order_relaxed); }
   // Sets PartitionCheckpoint::compacting for the following checkpoints.
   void set_compacting(bool compacting) { compacting_ = compacting; }
-  // A new round of compaction ignores the records from this offset on, because the backup still needs them.
+  // Compaction ignores the records at and after this offset, because the backup still needs them. A change
+  // takes effect with the next round of compaction.
   Offset compaction_limit() const { return Offset(compaction_limit_.load()); }
   void set_compaction_limit(Offset limit) { compaction_limit_ = limit.value(); }
   // Returns CompactionState::needs_rebuild as of the last PublishDamage().
   bool needs_rebuild() const { return needs_rebuild_.load(std::memory_order_relaxed); }
-  // Asks compaction to keep the tombstones and transaction markers until the monotonic time `until_ms`, because a
-  // reader would otherwise have to start again. No reader relies on that for its correctness.
+  // Asks compaction to keep the tombstones and transaction markers until the monotonic time `until_ms`. A
+  // reader of the whole log has to start again if one of them is removed during its read. The request only
+  // avoids that work, and no reader relies on it for correctness.
   void HoldTombstones(int64_t until_ms) { tombstones_held_until_ms_ = until_ms; }
   bool HoldsTombstones(int64_t now_ms) const { return now_ms < tombstones_held_until_ms_; }
-  // Returns the log start offset that the checkpoint files hold. A crash restores the records from there on. Without a
-  // listener, nothing writes checkpoints, and the result is the highest possible offset.
+  // Returns the log start offset that is stored in the checkpoint files. After a crash, the log would start
+  // at this offset again. If there is no StorageListener, no checkpoints are written, and the result is the
+  // highest possible offset.
   Offset stored_log_start() const { return Offset(stored_log_start_.load()); }
-  // Records that the write of the checkpoints with the sequence number `turn` has stored `log_start`. It is ignored if
-  // a later turn has been recorded. Calls must not overlap.
+  // Records that the checkpoint files now contain `log_start`. `turn` is the sequence number of that write,
+  // and the call is ignored if a later write has already been recorded. Calls must not overlap.
   void OnCheckpointWritten(uint64_t turn, Offset log_start);
   // Asks the listener to store the log start offset soon.
   void RequestCheckpoint() const {
@@ -147,8 +151,9 @@ class LocalLog {
   // Returns the listeners of the consumers that wait for the high watermark.
   FetchListeners& consumers() { return consumers_; }
 
-  // An append takes a bool `may_block`, as storage::Log::Append() does. TryAppend() runs it on the event loop if its
-  // `bytes` are few and the disk is calm. If that returns kUnavailable, the caller awaits AppendOnIoThread().
+  // TryAppend() runs `append` directly on the event loop, which saves a thread switch. It returns
+  // kUnavailable if `bytes` is large, if the disk is busy, or if the append would block. The caller must then
+  // await AppendOnIoThread(). The argument of `append` is `may_block`, as in storage::Log::Append().
   template <typename Append>
   StatusOr<storage::AppendResult> TryAppend(size_t bytes, const Append& append) {
     const env::MonotonicTime began = writer_.BeginAppend();
@@ -160,7 +165,8 @@ class LocalLog {
   }
   env::Task<StatusOr<storage::AppendResult>> AppendOnIoThread(
       absl::FunctionRef<StatusOr<storage::AppendResult>(bool)> append);
-  // Returns the threads for short file operations that hold the lane, and so delay the partition's requests.
+  // Returns the thread pool for short file operations that run while the lane is held. The partition's
+  // requests wait for such operations, so they should not queue behind syncs.
   env::BlockingPool& append_pool() const { return writer_.pacer() ? writer_.append_pool() : pool_; }
   // Returns true if even a write to an open file could wait for the disk.
   bool IsDiskBusy() const { return writer_.IsDiskBusy(writer_.BeginAppend()); }
@@ -180,8 +186,8 @@ class LocalLog {
   // Records a change that can affect the result of a fetch.
   void MarkChanged() { changes_->fetch_add(1); }
   // These methods update the derived state after the caller has changed the log. `now_ms` is the wall time.
-  // OnRetention() handles a higher log start offset, and OnTruncation() handles any change of both ends. The
-  // log must be usable for OnAppend() and OnFlush().
+  // Call OnRetention() after the log start offset has risen, and OnTruncation() after any other change of the
+  // log's start or end. The log must be usable for OnAppend() and OnFlush().
   void OnAppend(uint64_t bytes, int64_t now_ms);
   void OnFlush(int64_t now_ms);
   void OnRetention();

@@ -27,8 +27,10 @@ class LogFlusher {
   env::Task<std::optional<storage::FlushPlan>> BeginFlush(DirectoryId directory);
   env::Task<void> EndFlush(storage::FlushPlan plan, Status synced, int64_t now_ms);
 
-  // Starts a flush if the log keeps written files open for one and no flush is in progress. The log must be
-  // usable. The caller must be in the lane. It then leaves the lane and passes the plan to SyncOpenFiles().
+  // A log keeps its written files open until they are synced, and these two methods sync them so that they
+  // can be closed. Call PlanSyncOfOpenFiles() in the lane, and only for a usable log. It returns nothing if
+  // there are no such files or if a flush is in progress. If it returns a plan, leave the lane and pass the
+  // plan to SyncOpenFiles().
   env::Task<std::optional<storage::FlushPlan>> PlanSyncOfOpenFiles();
   env::Task<void> SyncOpenFiles(storage::FlushPlan plan, int64_t now_ms);
   // Returns an event that is set when the flush in progress ends, or null if there is no such flush. The

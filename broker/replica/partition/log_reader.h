@@ -37,17 +37,20 @@ struct FetchOptions {
   // - Repeating it does not trigger a verification of the log.
   // - If it sets `last_fetched_epoch`, it reads up to the log end, and skips lost segments.
   bool from_debugging_replica = false;
-  // True if another broker rebuilds its replica from this one. It reads like a consumer, so it waits for repairs
-  // and never mistakes known damage for the result of compaction.
+  // True if another broker sends this fetch to rebuild its compacted replica (see ReplicaRebuilder). The
+  // fetch waits for pending repairs like that of a consumer, so that the other broker never mistakes a
+  // damaged range for a gap from compaction.
   bool for_rebuild = false;
   uint16_t client_port = 0;  // See kafka::OffsetLookups::OnFetch().
 };
 
 struct FetchedPartition {
-  // An error is a refusal unless the records could not be read. The leader and its epoch are set in any case.
+  // The result of the fetch. An error is a refusal (see errors.h) unless reading the records has failed. The
+  // fields `leader` and `leader_epoch` are set even after an error.
   Status status;
   env::FileSlice records;
-  // This is set instead of `records` below the local start offset, until ReadRemote() has completed the read.
+  // If the fetch offset is only in tiered storage, this plan is set instead of `records`. The caller passes
+  // the result to ReadRemote(), which fills in `records` and clears the plan.
   std::shared_ptr<const storage::RemoteReadPlan> remote_read;
   bool has_more = false;  // True if more readable records follow `records`.
   bool at_end = false;    // True if nothing is readable at or after the fetch offset.
@@ -56,14 +59,15 @@ struct FetchedPartition {
   Offset log_start_offset{-1};
   std::vector<storage::AbortedTransaction> aborted;
   std::optional<storage::EpochEnd> diverging_epoch;
-  // The state of the log at the time of the read. It is set only for other brokers, and only if the log may have
-  // gaps.
+  // The compaction state of the log at the time of the read. It is set only if another broker has sent the
+  // fetch, and only if the log may have gaps.
   std::optional<storage::CompactionState> compaction;
   NodeId leader = kNoNode;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   bool reassigning = false;  // True if a reassignment of the partition is in progress.
   bool catching_up = false;  // True if the fetch comes from a follower that is outside the ISR.
-  // True if that follower is also throttled, so that no records were returned.
+  // True if the fetch comes from a follower outside the ISR, and the replication quota has withheld its
+  // records.
   bool withheld_by_quota = false;
   uint64_t changes = 0;  // The value of Partition::changes() at the time of the read.
 };

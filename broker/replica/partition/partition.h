@@ -248,8 +248,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<void> RemoveListener(std::shared_ptr<FetchListener> listener);
 
   // Compares `current_leader_epoch` with the epoch of this replica, and returns the offsets of the log. The
-  // comparison is skipped for kNoLeaderEpoch. If `only_from_leader` is false, a follower passes the check
-  // too. If `for_broker` is true, so does a log that is being restored.
+  // comparison is skipped for kNoLeaderEpoch. The call fails on a follower unless `only_from_leader` is
+  // false. It fails while the log is being restored unless `for_broker` is true.
   env::Task<StatusOr<PartitionBounds>> CheckEpochAndBounds(LeaderEpoch current_leader_epoch,
                                                            bool only_from_leader = true,
                                                            bool for_broker = false);

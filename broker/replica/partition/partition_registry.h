@@ -22,7 +22,8 @@ class PartitionRegistry {
   // Returns the partitions for which `chosen` returns true, in the same order.
   std::vector<std::shared_ptr<Partition>> Filter(absl::FunctionRef<bool(const Partition&)> chosen) const;
   size_t size() const { return size_.load(std::memory_order_relaxed); }
-  // Returns the number of partitions that were ever added. A lookup after this call sees all of those that remain.
+  // Returns the number of partitions that were ever added. A lookup after this call finds each of those
+  // partitions, unless it has been removed since.
   uint64_t added_count() const { return added_count_; }
 
   // Only the metadata publisher may call these methods. Adding a partition twice or removing an unknown one

@@ -7,8 +7,8 @@
 // later batches therefore receive the same error as the first one, so that the client retries all of them in
 // order.
 //
-// The same applies if the log does not know the producer and would accept a later batch. The retry of the
-// first batch would then be out of order permanently.
+// The later batches are also rejected if the log does not know the producer and would therefore accept them.
+// If the log accepted a later batch, every retry of the first batch would be out of order.
 #pragma once
 
 #include <optional>
@@ -30,13 +30,16 @@ struct ProducerSequence {
 // client sends only one batch for each partition in a request.
 std::optional<ProducerSequence> SequenceOf(std::span<const char> batches);
 
-// Returns true if sequence numbers are missing between the last batch in `known` and `batch`, in one producer epoch.
+// Returns true if `batch` has the same producer epoch as the last batch in `known`, and sequence numbers are
+// missing between the two.
 bool LeavesGap(const storage::ProducerEntry& known, const ProducerSequence& batch);
 
-// Lets `log` accept a retry of `batches`, and returns true, if a reported loss explains the gap before them. The
-// producer cannot repeat acknowledged batches, and OUT_OF_ORDER_SEQUENCE_NUMBER is then fatal for librdkafka. This does
-// not apply to a transactional producer, whose transaction must not commit without the lost records. `has_loss_since`
-// receives the leader epoch of the producer's last batch.
+// Handles `batches` whose sequence numbers leave a gap. If a reported data loss explains the gap, the
+// function lets `log` accept a retry of `batches`, and returns true. The producer cannot resend lost batches
+// that were already acknowledged, and OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal for librdkafka.
+//
+// Returns false for a transactional producer, whose transaction must not commit without the lost records.
+// `has_loss_since` is called with the leader epoch of the producer's last batch in the log.
 bool AllowGapAfterLoss(storage::Log& log, std::span<const char> batches,
                        absl::FunctionRef<bool(LeaderEpoch)> has_loss_since);
 

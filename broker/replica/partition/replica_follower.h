@@ -22,16 +22,19 @@ struct FetchPosition {
   LeaderEpoch last_fetched_epoch = kNoLeaderEpoch;  // The latest leader epoch in the log.
   Offset log_start_offset{0};
   bool being_added = false;  // True if a reassignment is adding this replica.
-  // True if the log is empty, and should ask its leader where to start before it copies committed records
-  // (KIP-1023).
+  // True if the log is empty and may skip the records that are already in tiered storage (KIP-1023). The
+  // follower should then ask its leader where to start before it copies committed records.
   bool may_skip = false;
   // True if the fetcher must call ReplicaFollower::SyncCopiedRecords() before it fetches from this position.
-  // That includes a position that would confirm records before the flush that flush.messages requires.
+  // A fetch confirms the earlier records to the leader, so this is also true while flush.messages requires a
+  // flush of those records.
   bool must_sync = false;
-  // The time for which the caller of the last Append() must not append again, because the disk is behind.
+  // How long the fetcher must wait after the last Append() before it appends again, so that the disk can
+  // catch up.
   absl::Duration pause;
-  // It is set while the checkpoints hold a lower offset than `log_start_offset`. The fetch must then report this offset
-  // instead, because the leader takes the report for the confirmation of a DeleteRecords request.
+  // The log start offset in the checkpoint files, if it is still lower than `log_start_offset`. The fetch
+  // must then report this lower offset. The leader treats the reported offset as the confirmation of a
+  // DeleteRecords request, so that offset must survive a crash.
   std::optional<Offset> stored_log_start = {};
 };
 
@@ -51,11 +54,14 @@ class ReplicaFollower {
         future_replica_(future_replica),
         unconfirmed_end_(local.log().log_end_offset()) {}
 
-  // Returns the token for the partition's next fetcher, and invalidates all earlier tokens. It does not wait. A change
-  // of the log that is in progress holds the lane, so it finishes before the next fetcher can read its Position().
+  // Call this when the partition is assigned to another fetcher. Returns the token for that fetcher, and
+  // invalidates all earlier tokens, so that the old fetcher can no longer change the log. The call does not
+  // wait. A change that is already in progress holds the lane, so it finishes before the new fetcher can read
+  // its Position().
   //
-  // Comparing positions would not be enough. The next fetcher confirms records to the leader merely by fetching, so a
-  // late reset could find the position unchanged and still remove confirmed records.
+  // It would not be enough to check that the log is still at the position of the old fetcher's request. The
+  // new fetcher confirms records to the leader merely by fetching, without changing the log. A late
+  // truncation by the old fetcher would pass that check and remove confirmed records.
   FetchOwner ChangeOwner() { return static_cast<FetchOwner>(++owner_); }
   // Returns the position from which this replica should fetch next.
   env::Task<FetchPosition> Position();
@@ -79,8 +85,9 @@ class ReplicaFollower {
   // the log directory has failed, which takes the partition offline. After any other error, the caller may
   // pass the same batches again, even if they were appended and only the flush failed.
   //
-  // `leader_compaction` is the state that came with the batches. Returns kAborted and appends nothing while the
-  // log must be rebuilt first.
+  // `leader_compaction` is the leader's compaction state from the same response. If it shows that this
+  // replica may have missed tombstones or transaction markers, the method appends nothing and returns
+  // kAborted until the log has been rebuilt (see CopySource).
   env::Task<Status> Append(LeaderEpoch leader_epoch, std::span<const char> batches,
                            Offset leader_high_watermark, Offset leader_log_start_offset, int64_t now_ms,
                            std::optional<storage::CompactionState> leader_compaction = std::nullopt,
@@ -97,9 +104,10 @@ class ReplicaFollower {
   // TruncateToDiverging() instead.
   env::Task<Status> RestartAt(LeaderEpoch leader_epoch, Offset offset,
                               FetchOwner owner = FetchOwner::kUnchecked);
-  // Replaces the log with the leader's starting state (see tiered/starting_state.h). Unless the log has
-  // `diverged`, nothing changes if it already reaches the end of `prefix`. Returns kUnavailable if this
-  // broker does not know yet that the topic is tiered. `prefix` must outlive the task.
+  // Empties the local log of a tiered partition and restarts it at the end of `prefix`, which is the starting
+  // state from the leader (see tiered/starting_state.h). Does nothing if the log already reaches that offset,
+  // unless `diverged` is true because the log differs from the leader's. Returns kUnavailable if this broker
+  // does not know yet that the topic is tiered. `prefix` must outlive the task.
   env::Task<Status> StartAfter(LeaderEpoch leader_epoch, const storage::RemotePrefix& prefix, bool diverged,
                                FetchOwner owner = FetchOwner::kUnchecked);
   // Returns a nonzero token if a truncation has lowered the recovery point or the log start offset, and the
@@ -114,17 +122,19 @@ class ReplicaFollower {
 
  private:
   Status NotFollowerError(LeaderEpoch leader_epoch) const;
-  // Returns OK if a response that `owner` has requested in `leader_epoch` may change the log. It runs in the lane.
+  // Returns OK if a fetch response may change the log. That requires that this replica still follows in
+  // `leader_epoch`, and that the token `owner` is still valid. It runs in the lane.
   Status CheckResponse(LeaderEpoch leader_epoch, FetchOwner owner) const;
   // Tells `catch_up_` about `batches`, which were appended at `old_end`, unless this replica is in sync.
   void RecordCopy(std::span<const char> batches, Offset old_end, Offset leader_high_watermark);
-  // Carries out a decision of `copy_source_`, and returns OK if the batches may be appended. It runs in the lane.
+  // Stores the compaction state from `decision` on disk. Returns OK if the fetched batches may be appended,
+  // and kAborted if the log must be rebuilt first. It runs in the lane.
   env::Task<Status> PrepareCopy(CopySource::Decision decision, int64_t now_ms);
   // Runs the blocking function `truncate` in the lane, and updates the state that depends on the log end.
   env::Task<Status> Truncate(LeaderEpoch leader_epoch, FetchOwner owner,
                              absl::FunctionRef<Status(storage::Log&)> truncate);
-  // Calls `remove`, which removes the records from the offset `from` on, after it has set aside those that may be
-  // committed. It runs within Truncate().
+  // Sets aside the records from the offset `from` on if some of them may be committed, and then calls
+  // `remove`, which must remove them from the log. It runs within Truncate().
   Status RemoveRecords(Offset from, absl::FunctionRef<Status()> remove);
 
   const TopicId topic_id_;
@@ -134,8 +144,8 @@ class ReplicaFollower {
   FutureReplica& future_replica_;
   CopySource copy_source_;
   absl::Duration pause_;  // It becomes FetchPosition::pause.
-  // The end of the records that the previous process left behind. They may all be committed, because the checkpoint of
-  // the high watermark can be outdated or damaged.
+  // The log end offset at startup, lowered by later truncations. All records below it may be committed,
+  // because the checkpoint of the high watermark can be outdated or damaged.
   Offset unconfirmed_end_;
   CatchUpSync catch_up_{unconfirmed_end_};
   LeaderEpoch started_in_ = kNoLeaderEpoch;  // The epoch in which StartAfter() has last succeeded.

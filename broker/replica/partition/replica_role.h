@@ -40,8 +40,9 @@ class ReplicaRole {
   bool took_over() const { return leader_ != nullptr && leadership_.leader_epoch > LeaderEpoch(0); }
   // Returns true if the high watermark of a new leader has not reached the start of its leadership.
   bool high_watermark_lags() const { return leader_ != nullptr && local_.high_watermark() < epoch_start_; }
-  // Returns true if this broker was elected while its log ended below tombstones that it had missed. Such an election
-  // is unclean, and gives them up like all other records that the log lacks.
+  // Returns true if this broker became the leader although its compacted log was outdated. The log then ended
+  // below tombstones or markers that the previous leader had already removed. Such an election is unclean, so
+  // the missed tombstones are given up like all other records that the log lacks.
   bool elected_outdated() const {
     return leads() && outdated_generation_ == local_.log().compaction().generation;
   }
@@ -60,15 +61,17 @@ class ReplicaRole {
   // Records that the records below `end` are as durable on this broker as the topic requires, and recomputes
   // the high watermark. This broker must lead.
   void UpdateDurableEnd(Offset end, Notifications& notifications);
-  // Lets a leader count all records that a sync has made durable. It does nothing on a follower.
+  // Call this after the log was synced. On a leader, it advances the high watermark as far as the durable
+  // records allow. It does nothing on a follower.
   void OnSynced(Notifications& notifications);
   // While `resigning` is true, CheckAppend() fails. A new leader epoch resets it.
   void set_resigning(bool resigning) { resigning_ = resigning; }
   // Wakes all waiting fetches, and fails all other waiting requests.
   void FailAllWaiters(Notifications& notifications);
 
-  // Returns true if a caller may draw conclusions from the log. With `only_from_leader`, that excludes a deposed
-  // leader, which lacks the records and markers of its successor.
+  // Returns true if the log is usable and may serve a query. If `only_from_leader` is true, this broker must
+  // also be the leader and must not be deposed(), because a deposed leader lacks the records and markers of
+  // its successor.
   bool MayQueryLog(bool only_from_leader) const {
     return only_from_leader ? leads() && !deposed() : local_.usable();
   }
@@ -85,8 +88,9 @@ class ReplicaRole {
   Leadership leadership_;
   // The epoch in which the current leadership of this broker began. It is valid while this broker leads.
   LeaderEpoch leading_since_ = kNoLeaderEpoch;
-  Offset epoch_start_{0};             // The log end offset when this broker became the leader.
-  int64_t outdated_generation_ = -1;  // CompactionState::generation at such an election.
+  Offset epoch_start_{0};  // The log end offset when this broker became the leader.
+  // The log's CompactionState::generation when elected_outdated() became true, or -1.
+  int64_t outdated_generation_ = -1;
   std::unique_ptr<LeaderState> leader_;
   bool copying_ = false;  // The value of LeadershipChange::copies for the current leader epoch.
   bool resigning_ = false;

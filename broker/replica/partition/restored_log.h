@@ -1,5 +1,5 @@
-// Lets the leader of a partition that is being restored, or of a mirror, write batches to its log whose offsets were
-// assigned elsewhere. The followers copy them as usual.
+// Lets a leader write batches that already have their offsets, because they come from a backup that is being
+// restored or from the source of a mirror topic. The followers replicate these batches as usual.
 //
 // The methods enter the partition's lane. They return kFailedPrecondition unless this broker leads in the given
 // epoch and the topic is being restored or is a mirror, and otherwise the errors of storage::Log.
@@ -32,9 +32,9 @@ class RestoredLog {
   env::Task<StatusOr<State>> Observe();
   // Makes the log empty at the end of `prefix`, which must outlive the task.
   env::Task<Status> Restart(const storage::RemotePrefix& prefix);
-  // Appends `batches` unchanged. They may be empty, and must otherwise begin at the log end. It then raises the log
-  // start offset to `start_offset`. It does not wait for the followers. `now_ms` is the wall time. If `use` is set,
-  // the batches may take that much of the disk's reserve.
+  // Appends `batches` unchanged, and then raises the log start offset to `start_offset`. The batches may be
+  // empty, and must otherwise begin at the log end. The call does not wait for the followers. `now_ms` is the
+  // wall time. If `use` is set, it determines how much of the disk's reserved space the batches may take.
   env::Task<Status> Append(std::string_view batches, Offset start_offset, int64_t now_ms,
                            std::optional<storage::SpaceUse> use = std::nullopt);
 
