@@ -11,7 +11,8 @@ namespace {
 
 using storage::Damage;
 
-// Consumer groups that follow the end of a log all fetch the same offset, but they do so at the same time.
+// Repeated fetches of one offset suggest corruption only if they span this time. Several consumer groups that
+// follow the end of a log also fetch the same offset, but they do so at the same moment.
 constexpr int64_t kRepeatedFetchDelayMs = 200;
 constexpr int64_t kRepeatedFetchIntervalMs = 10'000;
 // Clients can cause verifications, so a replica spends at most a tenth of its time on them.
@@ -28,7 +29,8 @@ void DamageTracker::Load(const storage::LoadFindings& findings) {
   Lists& lists = lists_.Mutable();
   for (const Damage& damage : findings.missing) {
     if (lists.entries.size() == kMaxEntries) {
-      // A loss must not be dropped, because no reader finds it again in a compacted log.
+      // The list is full, so the missing range is merged into the last entry. It must not be dropped, because
+      // a gap in a compacted log looks normal, and no reader would report it again.
       Damage& last = lists.entries.back().damage;
       last = {damage.kind, std::min(last.first_offset, damage.first_offset),
               std::max(last.end_offset, damage.end_offset)};
@@ -38,7 +40,8 @@ void DamageTracker::Load(const storage::LoadFindings& findings) {
   }
   for (const Offset offset : findings.suspects) RequestVerification(SuspicionAt(offset));
   for (const Damage& damage : findings.checkpointed) {
-    // An entry whose verification did not fit into the queue would stay in the checkpoint forever.
+    // A checkpoint entry is kept only if its verification has fitted into the queue. Otherwise, the entry
+    // would never be verified, and would stay in the checkpoint forever.
     if (std::ranges::count(lists.verification_requests, SuspicionAt(damage.first_offset)) > 0)
       lists.unverified.push_back(damage);
   }
@@ -99,7 +102,8 @@ ReadDecision DamageTracker::DecideRead(Offset offset, bool can_wait, bool from_f
   for (const Entry& entry : lists_->entries) {
     const bool keeps_waiting = entry.lost && entry.state == State::kOverdue && !from_follower;
     const bool repair_pending = can_wait && (entry.state == State::kRepairPending || keeps_waiting);
-    // Without a repair, a client can still use the records behind a gap and those with a wrong epoch.
+    // If no repair is pending, only unreadable batches block a fetch. A client can still use the records
+    // after a gap, and the batches with a wrong leader epoch.
     if (offset >= entry.damage.end_offset ||
         (!repair_pending && entry.damage.kind != Damage::Kind::kUnreadable))
       continue;

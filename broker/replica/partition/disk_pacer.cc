@@ -10,17 +10,20 @@ namespace {
 
 constexpr uint64_t kMaxTurnBytes = 1 << 20;
 constexpr int kAppendThreads = 4;
-// At its limit, a writer may append one step in this time, which is about 1 GB/s.
+// A writer whose backlog has just reached its limit may append PacingLimits::step_bytes in this time. By
+// default, that is about 1 GB/s.
 constexpr double kSecondsPerStep = 64e-6;
-// Each tenth of the limit beyond it halves that rate.
+// The permitted append rate halves each time that the backlog exceeds its limit by another tenth.
 constexpr double kHalvingsPerLimit = 10;
 constexpr double kMinPauseSeconds = 0.001;  // The timers of an event loop are no finer.
 constexpr absl::Duration kMaxForegroundPause = absl::Seconds(1);
-// Each of many leaders can send a full response in this time, so a shorter one would not limit their sum.
+// Background writers can pause for longer. A broker that catches up can receive a full fetch response from
+// each of many leaders after every pause, so a shorter pause would not limit their total rate.
 constexpr absl::Duration kMaxBackgroundPause = absl::Seconds(10);
 constexpr int kPauseToBacklogAgeRatio = 4;
 constexpr uint64_t kTurnsPerBackgroundTurn = 4;
-// After an append that took this long, the appends of the directory leave the event loops for a while.
+// If an append takes kSlowAppend, all appends in the directory run on I/O threads instead of event loops for
+// the next kSlowDiskPeriod.
 constexpr absl::Duration kSlowAppend = absl::Milliseconds(20);
 constexpr absl::Duration kSlowDiskPeriod = absl::Seconds(1);
 
@@ -42,7 +45,8 @@ PacingLimits::PacingLimits(uint64_t dirty_bytes)
 absl::Duration PacingLimits::Pause(uint64_t bytes, uint64_t own_bytes, uint64_t all_bytes, size_t writers,
                                    absl::Duration longest) const {
   double load = RatioOf(own_bytes, writer_bytes);
-  // The writers below this share have at most half of the directory's limit together, so they need not pause.
+  // The directory's limit applies only to writers with a large backlog. The writers below this threshold
+  // together use at most half of that limit, so they need not pause for it.
   if (own_bytes >= directory_bytes / 2 / std::max<size_t>(writers, 1))
     load = std::max(load, RatioOf(all_bytes, directory_bytes));
   if (load < 1) return absl::ZeroDuration();
@@ -60,7 +64,8 @@ struct DiskPacer::Account {
   uint64_t in_flight_bytes = 0;
   WritePriority priority = WritePriority::kBackground;
   bool has_turn = false;  // True while the account is among the turns of its queue.
-  // True after a flush or the end of its writer, because nothing else may remove the rest of its backlog.
+  // True if the writer has flushed or ended while it was waiting for a turn. The rest of its backlog is then
+  // written back even if it is small, because nothing else may remove it.
   bool drains = false;
   // True while its records are queued for write-back or being written. An append to the file may then block.
   std::atomic<bool> active{false};
@@ -95,7 +100,8 @@ DiskPacer::Queue& DiskPacer::QueueOf(const Account& account) {
   return account.priority == WritePriority::kBackground ? background_ : foreground_;
 }
 
-// Small ranges are expensive for a disk, so they wait for a flush unless very many writers have one.
+// Returns true if the account has queued enough bytes for a turn. Small writes are expensive for a disk, so a
+// smaller backlog is left to the next flush, unless the whole queue has reached three quarters of its limit.
 bool DiskPacer::IsDue(const Account& account) {
   return account.queued_bytes >= limits_.turn_bytes ||
          (account.queued_bytes > 0 && QueueOf(account).backlog_bytes >= limits_.directory_bytes / 4 * 3);
@@ -137,8 +143,9 @@ absl::Duration DiskPacer::Add(const std::shared_ptr<Account>& account, Range ran
   if (account->backlog_bytes() > limits_.window_bytes || queue.backlog_bytes > limits_.directory_bytes)
     saturated_ = true;
   absl::Duration longest = &queue == &background_ ? kMaxBackgroundPause : kMaxForegroundPause;
-  // A few large appends exceed the writer's limit even on an idle disk. After the longest pause, a follower would fetch
-  // as much again, and would never catch up. Such a pause therefore grows with the time that the disk has needed so far.
+  // A few large appends exceed the writer's limit even on an idle disk. If a follower took the longest pause
+  // after each large response, it would never catch up. The pause after a large append is therefore limited
+  // to a multiple of the time for which the writer's backlog has existed.
   if (bytes > limits_.window_bytes &&
       queue.backlog_bytes - account->backlog_bytes() < limits_.directory_bytes)
     longest = std::min(longest, kPauseToBacklogAgeRatio * (clock_.Now() - account->active_since));
@@ -189,7 +196,8 @@ void DiskPacer::WriteBack(const Range& range, bool wait) {
   const std::shared_ptr<env::File> file = range.file.lock();
   const Status written = file == nullptr ? OkStatus() : file->WriteBack(range.position, range.length, wait);
   if (written.ok()) return;
-  // The kernel may have dropped the pages, as it does after a failed sync.
+  // A failed write-back counts as a device failure, because the kernel may have dropped the dirty pages, as
+  // it does after a failed sync.
   const MutexLock lock(mutex_);
   if (!stopped_) on_failure_(env::MarkDeviceFailure(DataLossError("{}", Message(written))));
 }
@@ -239,12 +247,14 @@ void PacedWriter::MoveTo(std::shared_ptr<DiskPacer> pacer) {
 absl::Duration PacedWriter::OnAppend(storage::Segment* segment, WritePriority priority) {
   if (segment == nullptr || pacer_ == nullptr) return absl::ZeroDuration();
   const uint64_t bytes = segment->TakeAppendedBytes();
-  // The last step stays dirty until it is complete, because an append to a page in write-back may have to wait.
+  // Only whole multiples of `step_bytes` are written back. The tail of the segment stays dirty, because the
+  // next append could have to wait if its page were being written back.
   const uint64_t step = pacer_->limits_.step_bytes;
   const uint64_t end = segment->size() / step * step;
   if (segment->size() - bytes >= end || !segment->is_open()) return absl::ZeroDuration();
   const uint64_t position = (segment->size() - bytes) / step * step;
-  // This is the descriptor that the next flush syncs, so that flush also fails if the write-back does.
+  // The write-back uses the same file descriptor as the next flush, so that a write error also fails that
+  // flush.
   const StatusOr<std::shared_ptr<env::File>> file = segment->FileToRead();
   DOHLE_CHECK(file.ok());
   if (account_ == nullptr) account_ = std::make_shared<DiskPacer::Account>();

@@ -25,13 +25,15 @@ bool MayFollow(const BatchHeader& previous, const BatchHeader& batch, const std:
                const FollowerLogState& log) {
   if (batch.base_offset < previous.next_offset()) return false;
   if (batch.leader_epoch < previous.leader_epoch || batch.leader_epoch > log.leader_epoch) return false;
-  // A value that is too high can only be recognised by the batch that follows.
+  // A corrupt base offset or leader epoch that is too high shows only in comparison with the next batch. A
+  // gap is therefore accepted only if gaps are expected and the next batch does not overlap this one.
   if (batch.base_offset > previous.next_offset() &&
       (!log.gaps_expected || !next || next->base_offset < batch.next_offset())) {
     return false;
   }
   if (batch.leader_epoch == previous.leader_epoch) return true;
-  // The first batch of a new leader is accepted without a successor, so that a failover is not delayed.
+  // A batch of the current leader epoch is accepted even if no batch follows to confirm that epoch. A further
+  // fetch would delay a failover.
   return next ? next->leader_epoch >= batch.leader_epoch : batch.leader_epoch == log.leader_epoch;
 }
 
@@ -39,7 +41,8 @@ bool MayFollow(const BatchHeader& previous, const BatchHeader& batch, const std:
 
 StatusOr<std::span<const char>> SelectBatchesToAppend(std::span<const char> batches,
                                                       const FollowerLogState& log) {
-  // The same response is appended again if the flush after the first attempt was refused.
+  // Batches that the log already has are skipped. The caller passes the same response again if the first
+  // attempt has appended the batches but could not flush them.
   bool skipped = false;
   std::optional<BatchHeader> batch = HeaderOf(batches);
   while (batch && SizeOf(*batch) <= batches.size() && batch->last_offset() < log.log_end_offset) {
@@ -57,7 +60,8 @@ StatusOr<std::span<const char>> SelectBatchesToAppend(std::span<const char> batc
     return DataLossError("the batch for offset {} has the implausible base offset {} or leader epoch {}",
                          log.log_end_offset.value(), batch->base_offset.value(), batch->leader_epoch.value());
   }
-  // The leader has not checked a gap behind skipped batches, so the follower fetches again.
+  // The leader checks only the first batch of a response, so a gap after skipped batches is unchecked. The
+  // empty result makes the follower fetch again, and the next response starts with this batch.
   if (starts_with_gap && skipped) return batches.first(0);
 
   FollowerLogState state = log;

@@ -115,7 +115,8 @@ env::Task<std::unique_ptr<storage::Log>> FutureReplica::ReplaceLog(DirectoryId t
     env::LaneGuard in_lane = co_await local_.EnterLane();
     DOHLE_CHECK(!copying_);
     if (!local_.usable() || !MovesTo(to) || local_.damage().HasRepairableDamage()) co_return nullptr;
-    // The replacement waits for a flush, whose result must be applied to the log that it was planned for.
+    // If a flush is in progress, the logs are swapped only after it has ended, because its result must be
+    // applied to the log for which it was started.
     if (const auto flushed = flusher_.JoinFlush()) {
       in_lane.Leave();
       co_await flushed->WaitForever();
@@ -126,7 +127,8 @@ env::Task<std::unique_ptr<storage::Log>> FutureReplica::ReplaceLog(DirectoryId t
     if (!replaced.future.ok() && !absl::IsAborted(replaced.future)) ReportFutureLogFailure(replaced.future);
     if (!replaced.ok()) co_return nullptr;
     std::unique_ptr<storage::Log> old = TakeFuture()->TakeLog();
-    // The new log is completely synced, so no later flush would advance the high watermark.
+    // The swap has synced the whole log, so no flush will follow. A leader whose high watermark was waiting
+    // for a flush must therefore advance it now.
     Notifications notifications;
     role_.OnSynced(notifications);
     LeaveAndNotify(in_lane, std::move(notifications));

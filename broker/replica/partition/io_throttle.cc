@@ -24,12 +24,13 @@ uint64_t IoThrottle::step_bytes() const {
 }
 
 env::Task<bool> IoThrottle::Consume(uint64_t bytes) {
-  // The debt is kept in bytes and not as a deadline, so that a new rate also applies to past traffic.
+  // The throttle tracks the bytes that it has not waited for yet, instead of a deadline, so that a changed
+  // rate also applies to those bytes.
   debt_bytes_ += static_cast<double>(bytes);
   while (!stopped()) {
     const double rate = BytesPerSecond();
     const env::MonotonicTime now = clock_.Now();
-    // An idle period earns no more credit than one sleep.
+    // The elapsed time is capped, so that a task that was idle for long cannot continue with a large burst.
     const double elapsed_s = std::min(absl::ToDoubleSeconds(now - paid_until_), kMaxSleepSeconds);
     paid_until_ = now;
     debt_bytes_ = rate == kUnlimitedBytesPerSecond ? 0 : std::max(0.0, debt_bytes_ - rate * elapsed_s);

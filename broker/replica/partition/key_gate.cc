@@ -10,8 +10,9 @@
 namespace dohle::replica {
 namespace {
 
-// The name appears in messages and in lists of lines, so it is short and printable. Many producers share the default id
-// of their library, and only the host distinguishes those.
+// Returns a name for `producer`. The name is short and printable, because it appears in messages and in lists
+// with one name per line. Many producers share the default client id of their library, so `with_host` adds
+// the host to distinguish them.
 std::string NameOf(const KeyProducer& producer, bool with_host) {
   constexpr size_t kMaxIdBytes = 64;
   std::string name(producer.client_id.substr(0, kMaxIdBytes));
@@ -57,7 +58,8 @@ void KeyGate::Configure(std::shared_ptr<const kafka::KeyOrder> order, int64_t no
   epoch_ = kNoLeaderEpoch;
   deadline_ms_ = now_ms + kMaxSwitchMs;
   last_refresh_ms_ = now_ms + kMaxMetadataAgeMs;
-  // The server is disconnecting all producers at this time.
+  // The server disconnects the producers anyway when partitions have just been added, so the gate waits for
+  // one interval before it asks for another disconnect.
   if (switching_to != 0) next_refresh_ms_ = now_ms + kRefreshIntervalMs;
 }
 
@@ -81,7 +83,8 @@ void KeyGate::AddEvidence(const storage::ScannedKeys& keys, const KeyProducer& p
 KeyGate::Verdict KeyGate::Judge(const storage::ScannedKeys& keys, const KeyProducer& producer,
                                 LeaderEpoch epoch, int64_t now_ms) {
   EnterEpoch(epoch, now_ms);
-  // The address is left out, because an approval concerns an application, whose Pods come and go.
+  // Producers that cannot cope with added partitions are listed, so that the user can approve the risk. The
+  // name omits the host, because the approval applies to an application, whose Pods change.
   if (!producer.follows_growth) producers_at_risk_.Add(NameOf(producer, /*with_host=*/false), now_ms);
   const bool must_wait = producer.follows_growth || !order_->accepts_late_records;
   if (closed_ && must_wait && DOHLE_RULE(close_children)) return {.retry = true};
@@ -115,7 +118,8 @@ KeyProgress KeyGate::Advance(LeaderEpoch epoch, Offset log_end, Offset high_wate
     if (result.matching_keys[i] == kafka::kKeysMismatch)
       result.mismatching_producers[i] = evidence_[i].mismatching_producer;
   }
-  // After a loss or a restore, the groups could otherwise wait for offsets that are never written.
+  // After a data loss or a restore, a stored barrier can be beyond the log end. It is lowered, because
+  // consumer groups would otherwise wait for an offset that may never be written.
   for (const kafka::KeyGrowth& growth : order_->growths.list) {
     if (partition_.value() >= std::ssize(growth.barriers)) continue;
     if (growth.barriers[static_cast<size_t>(partition_.value())].value_or(log_end) > log_end)
@@ -124,8 +128,9 @@ KeyProgress KeyGate::Advance(LeaderEpoch epoch, Offset log_end, Offset high_wate
   if (switching_to_ == 0) return result;
   sealed_ = sealed_ || now_ms >= std::min(quiet_at_ms_, deadline_ms_);
   if (!barrier_.has_value() && (sealed_ || !DOHLE_RULE(barrier_covers_moved_keys))) barrier_ = log_end;
-  // A record that is not committed may be lost, and its retry would then be late. That is reported, and
-  // does not justify a longer pause.
+  // The barrier is normally reported only when the records below it are committed, because the retry of a
+  // lost record would arrive late. After the deadline, it is reported anyway. Late records are counted and
+  // reported, so that risk does not justify keeping the new partitions closed for longer.
   if (sealed_ && (high_watermark >= *barrier_ || now_ms >= deadline_ms_))
     result.barriers.push_back({switching_to_, *barrier_});
   return result;

@@ -26,7 +26,7 @@ void LeaderState::UpdateHighWatermark(Notifications& notifications, Offset durab
 
 void LeaderState::Commit(Offset offset, Notifications& notifications) {
   if (!local_.AdvanceHighWatermark(offset, notifications) || commits_.empty()) return;
-  // Waiters that an earlier call has put there would never be notified.
+  // The assignment below would overwrite the waiters of an earlier call, which would then never be notified.
   DOHLE_CHECK(notifications.committed.empty());
   notifications.committed = commits_.TakeUpTo(local_.high_watermark());
   if (!replication_.EnoughAfterAppend(View())) notifications.outcome = CommitOutcome::kNotEnoughReplicas;
@@ -59,8 +59,8 @@ bool LeaderState::OnFetch(const FollowerFetch& fetch, Notifications& notificatio
 LeaderState::Proposal LeaderState::CheckFollowers(Notifications& notifications) {
   Proposal proposal = replication_.ProposeShrinking(View());
   if (!proposal) proposal = replication_.ProposeCompletion(View(), /*repeat=*/true);
-  // If all followers are down, no fetch triggers these updates, although requests may no longer have to wait
-  // for those followers.
+  // Fetches normally advance the high watermark and complete DeleteRecords requests. If all followers are
+  // down, no fetch arrives, although the requests may no longer have to wait for those followers.
   UpdateHighWatermark(notifications);
   CompleteDeletions(notifications);
   return proposal;

@@ -3,8 +3,9 @@
 namespace dohle::replica {
 namespace {
 
-// Such a log counts as unflushed since the time 0, so it is flushed at once, as in Apache Kafka. If a power failure
-// tore the closed segment, the log would end there.
+// Returns true if a segment has been rolled but not flushed. The callers then date the unflushed data to the
+// time 0, so that the background flush handles the log at once, as in Apache Kafka. If a power failure tore
+// the closed segment, the log would end there.
 bool HasUnflushedClosedSegment(const storage::Log& log) {
   return log.recovery_point() < log.segments().active().base_offset();
 }
@@ -57,7 +58,7 @@ storage::PartitionCheckpoint LocalLog::Checkpoint() const {
   DOHLE_CHECK(usable() && high_watermark_ <= log_->log_end_offset());
   std::optional<Offset> log_start_offset;
   if (log_->needs_log_start_checkpoint()) log_start_offset = log_->log_start_offset();
-  // A rebuild shortens segments, as a compaction does.
+  // A rebuild shortens segments as compaction does, so the checkpoint marks both cases as compacting.
   const bool compacting = compacting_ || log_->compaction().needs_rebuild;
   return {name_,        directory_id(), log_->recovery_point(), log_start_offset, high_watermark_,
           cleaned_to(), TopicId(),      log_->Inventory(),      compacting};
@@ -135,8 +136,9 @@ void LocalLog::OnTruncation() {
   PublishProducerCount();
   const Offset end = log().log_end_offset();
   high_watermark_ = std::min(std::max(high_watermark_, log_->local_start_offset()), end);
-  // The producer state was rebuilt from the batches, so all its completed transactions count as unreplicated.
-  // Without this call, the last stable offset would not advance until the next append.
+  // A truncation rebuilds the producer state, which then treats all completed transactions as unreplicated.
+  // The log must be given the high watermark again, or the last stable offset would not advance until the
+  // next append.
   log_->OnHighWatermark(high_watermark_);
   // Records that are appended after a truncation are not compacted, even if they reuse compacted offsets.
   if (cleaned_to_) cleaned_to_ = std::min(*cleaned_to_, end);
@@ -187,7 +189,8 @@ env::Task<storage::FutureLog::Outcome> LocalLog::ReplaceWith(storage::FutureLog&
   DOHLE_CHECK(usable() && future.directory_id() != directory_id());
   auto replaced = co_await OnIoThread(pool_, [&] { return future.Replace(log_, unique, now_ms); });
   if (!replaced.ok()) co_return replaced;
-  // `future` now holds the old log. A shorter new log would assign its last offsets a second time.
+  // After the swap, `future` holds the old log. Both logs must end at the same offset, or the partition would
+  // assign some offsets a second time.
   DOHLE_CHECK(log_->log_end_offset() == future.log().log_end_offset());
   directory_id_.store(std::make_shared<const DirectoryId>(future.directory_id()));
   writer_.MoveTo(pacer());

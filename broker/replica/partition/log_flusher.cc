@@ -29,7 +29,8 @@ env::Task<Status> LogFlusher::FlushTo(Offset offset, int64_t now_ms) {
     // The target is limited to the log end, because no flush will ever reach offsets that were truncated.
     if (local_.log().recovery_point() >= std::min(offset, local_.log().log_end_offset()))
       co_return OkStatus();
-    // Callers wait for the sync that is in progress, and one of them then syncs for all.
+    // If a sync is in progress, all callers wait for it. The first one that still needs a sync afterwards
+    // starts the next one, which also covers the others.
     if (const auto other_flush = JoinFlush()) {
       in_lane.Leave();
       co_await other_flush->WaitForever();
@@ -77,8 +78,8 @@ env::Task<void> LogFlusher::EndFlush(storage::FlushPlan plan, Status synced, int
       mark();
     }
     local_.OnFlush(now_ms);
-    // The flush may also cover records from before this broker became the leader, which no append reports as
-    // durable.
+    // The flush may allow the leader's high watermark to advance. It can cover records from before this
+    // broker became the leader, and no append would report those as durable.
     role_.OnSynced(notifications);
   }
   LeaveAndNotify(in_lane, std::move(notifications));

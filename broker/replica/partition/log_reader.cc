@@ -37,14 +37,16 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
       !from_debugging_replica)
     return retry_later();
   if (damage.damaged() && read.offset >= log.local_start_offset()) {
-    // The store serves damaged records that were uploaded, as soon as their segment has been dropped. That
-    // also happens while further uploads are disabled.
+    // If the damaged records have been uploaded to tiered storage, the reader should retry. The broker drops
+    // the damaged local segment, and then serves the records from the object store. It does so even while
+    // further uploads are disabled.
     if (log.config().remote_storage_enable && !log.config().dohle_remote_log_recall &&
         !from_debugging_replica && damage.FirstDamagedOffset(read.offset) == read.offset &&
         (log.archive_is_known() ? read.offset < storage::DroppableEnd(log, local.LastStableOffset())
                                 : !fetch.follower))
       return retry_later();
-    // The only replica waits too, because its repair either uses the backup or gives up the records.
+    // Readers wait for a repair even if the partition has no other replica, because the repair then either
+    // uses the backup or gives up the records.
     const ReadDecision decision =
         damage.DecideRead(read.offset, /*can_wait=*/!from_debugging_replica, fetch.follower.has_value());
     if (decision.action == ReadDecision::Action::kRetry) return retry_later();
@@ -68,13 +70,17 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
     local.PublishDamage();
     return retry_later();
   }
-  // Even if the repair was abandoned, the replica that is being rebuilt may have the last copy of these records.
+  // A broker that rebuilds its replica from this one must not receive a gap that is known damage, even if the
+  // repair was abandoned. That broker may have the last copy of the missing records, and would delete it.
   if (fetch.for_rebuild && irregularity && irregularity->kind == storage::Damage::Kind::kMissing &&
       damage.FirstDamagedOffset(read.offset) < irregularity->end_offset)
     return retry_later();
-  // If a corrupt batch follows the lost records, an empty response would hide the intact batches behind it.
+  // A read that stops at known damage can be empty because lost records precede a corrupt batch. The reader
+  // would then conclude that the log has nothing more, although intact batches may follow.
   const bool hides_batches = result->records.length == 0 && read.upper_bound < log.log_end_offset();
-  // The other replica's repair would attribute the gap to compaction, and neither use the backup nor report a loss.
+  // If another broker asks for records to repair its replica and this log has lost them too, the fetch must
+  // fail. The other broker would attribute a gap to compaction, and would neither use the backup nor report a
+  // loss.
   if (from_debugging_replica && (fetch.last_fetched_epoch == kNoLeaderEpoch || hides_batches) &&
       ReadOmitsLostRecords(log, read.offset, *result))
     return DataLossError("the records from offset {} in {} are missing", read.offset.value(),
@@ -87,8 +93,8 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
 }
 
 void TakeReadResult(storage::ReadResult& result, FetchedPartition& fetched) {
-  // A partial batch is useless to the client, so no records are returned. The partition then comes earlier
-  // in the next fetch.
+  // If the first batch does not fit into the size limit, no records are returned, because a partial batch is
+  // useless to the client. The partition then comes earlier in the next fetch.
   if (!result.first_batch_incomplete) fetched.records = std::move(result.records);
   fetched.has_more = result.has_more && fetched.records.length > 0;
   fetched.aborted = std::move(result.aborted);
@@ -141,7 +147,8 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
     read.upper_bound = log.log_end_offset();
   DOHLE_CHECK(read.upper_bound <= log.log_end_offset());
   fetched.at_end = options.offset >= read.upper_bound;
-  // A consumer without a fetch session asks for all its partitions every time, and most have no new records.
+  // Skip the read if the fetch is at the log end. This case is frequent, because a consumer without a fetch
+  // session asks for all its partitions every time, and most have no new records.
   if (options.offset == log.log_end_offset() && !local.damage().damaged()) return true;
   read.min_one_batch = options.min_one_batch;
   read.may_block = may_block;
@@ -155,9 +162,11 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   } else if (result.ok()) {
     TakeReadResult(*result, fetched);
   } else if (absl::IsOutOfRange(result.status())) {
-    // A follower may lack committed records, and a consumer would reset its position needlessly. A replica
-    // that asks for a repair must learn that the records are not here. A consumer that has moved to a mirror may be
-    // ahead of the link.
+    // OFFSET_OUT_OF_RANGE makes a consumer reset its position, so a consumer gets a retriable error if the
+    // offset may be valid. That is the case on a follower or a deposed leader, which may lack committed
+    // records. It is also the case beyond the end of a mirror topic, whose records may still arrive from the
+    // source cluster. A broker that asks for a repair always gets OFFSET_OUT_OF_RANGE, because it must learn
+    // that the records are not here.
     const bool may_arrive = log.config().mirrored() && !for_broker && options.offset > log.log_end_offset();
     const bool is_final = (role.leads() && !role.deposed() && !may_arrive) || options.from_debugging_replica;
     fetched.status =

@@ -12,11 +12,14 @@ namespace {
 
 // The delay before a proposal is sent again after an unexpected error.
 constexpr absl::Duration kProposeAgainAfter = absl::Seconds(1);
-// The time after which a leader without disk space checks again whether another replica has some.
+// A leader that cannot write hands over its leadership. If the leadership comes back because the other
+// replica cannot write either, the leader waits this long before it tries again.
 constexpr int64_t kHandOverAgainAfterMs = 5 * 60'000;
-// The shorter time that applies if an election has undone the handover.
+// If a leader has handed over its leadership and an election has returned it, the leader tries again after
+// this shorter delay.
 constexpr Backoff kUndoneHandoverBackoff = Backoff::FromMs(250, kHandOverAgainAfterMs);
-// A fetch of fewer unflushed bytes at the end of the log assumes that they are in the page cache.
+// A fetch at the end of the log that returns fewer unflushed bytes than this does not check whether they are
+// in the page cache.
 constexpr uint64_t kMinProbedTailBytes = 128 << 10;
 
 const ReplicationContext& ContextOrDefault(const ReplicationContext* context) {
@@ -24,7 +27,8 @@ const ReplicationContext& ContextOrDefault(const ReplicationContext* context) {
   return context == nullptr ? *kWithoutOtherBrokers : *context;
 }
 
-// All producers retry this error without refreshing their metadata, and know that the batch was not written.
+// Returns the error for a write to a mirror topic. It is NOT_ENOUGH_REPLICAS, because all producers retry
+// that error without refreshing their metadata, and know that the batch was not written.
 Status MirrorRefusal() { return Refusal(kafka::ErrorCode::kNotEnoughReplicas, "the topic is a mirror"); }
 
 }  // namespace
@@ -54,7 +58,8 @@ const Attachment& Partition::Attach(std::unique_ptr<const Attachment> attachment
 env::Task<StatusOr<LeadershipChange>> Partition::SetLeadership(Leadership leadership) {
   Notifications notifications;
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  // A leader that hands over leaves the ISR, unlike one that makes way for the preferred replica.
+  // If the previous leader is still in the ISR, the leadership has moved through an election, such as that of
+  // the preferred replica. A leader that hands over its leadership leaves the ISR.
   const bool predecessor_stays = Contains(leadership.in_sync_replicas, role_.leadership().leader);
   StatusOr<LeadershipChange> change = role_.Apply(std::move(leadership), notifications);
   if (change.ok() && change->kind == LeadershipChange::Kind::kLeader)
@@ -101,7 +106,8 @@ void Partition::ConfigureKeyGate(const std::shared_ptr<const storage::LogConfig>
 
 env::Task<KeyProgress> Partition::AdvanceKeyGrowth() {
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  // A log that is being restored or rebuilt is short only for a while.
+  // A replica that accepts no appends reports nothing. Its log may be short only because it is being restored
+  // or rebuilt, and KeyGate would lower the barriers to that temporary log end.
   if (key_gate_ == nullptr || !role_.CheckAppend(/*acks_all=*/false).ok()) co_return KeyProgress();
   co_return key_gate_->Advance(role_.leadership().leader_epoch, local_.log().log_end_offset(),
                                local_.high_watermark(), role_.context().NowMs());
@@ -137,11 +143,13 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   if (role_.leader_state() != nullptr && role_.context().may_be_deposed(options.acks_all))
     co_return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
   if (local_.log().config().mirrored()) {
-    // No local transaction has records here, and this error makes a coordinator finish without the partition.
+    // A mirror topic has no records of local transactions, so it needs no marker. This error makes the
+    // transaction coordinator complete the transaction without this partition.
     if (marker != nullptr) co_return Refusal(kafka::ErrorCode::kUnsupportedForMessageFormat);
     co_return rejected_producers_.OnAppend(batches, MirrorRefusal()).status();
   }
-  // Another leader may have written a marker since the guard was issued.
+  // A transaction verification from an earlier leader epoch is no longer valid, because another leader may
+  // have ended the transaction since then.
   const kafka::VerificationGuard* guard =
       options.verification == nullptr ? nullptr : options.verification->guard.get();
   if (guard != nullptr && guard->leader_epoch != role_.leadership().leader_epoch)
@@ -183,7 +191,8 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   OnAppend(result, options.now_ms, notifications);
   const absl::Duration pause = local_.PaceAppend(WritePriority::kLeader);
   LeaveAndNotify(in_lane, std::move(notifications));
-  // The connection reads no further request during the pause, which also slows down a producer with acks=0.
+  // If the disk is behind, the append pauses here. The connection reads no further request during the pause,
+  // which also slows down a producer with acks=0.
   if (pause > absl::ZeroDuration()) co_await env::Sleep(pause);
   if (!result.flush_due) co_return result;
 
@@ -213,8 +222,10 @@ LeaderState::Proposal Partition::HandOverAfter(const Status& failure) {
                 .log_end = local_.log().log_end_offset(),
                 .time_ms = role_.context().NowMs()};
   if (last.log_end == next.log_end) next.repeats = last.repeats;
-  // If the leadership was handed back without a new record, the successor could not write either. Passing it
-  // around would fill the remaining space with metadata. An election may have come before the producer's retry, however.
+  // This broker has handed over the leadership before, and leads again although the log has not grown. The
+  // other replica probably could not write either, so the next handover is delayed. Passing the leadership
+  // around would fill the remaining disk space with metadata. The delay is shorter if an election has
+  // returned the leadership, because the other replica may not have received the producer's retry by then.
   if (last.log_end == next.log_end && last.epoch != next.epoch) {
     const int64_t pause_ms =
         last.undone ? kUndoneHandoverBackoff.DelayMs(last.repeats) : kHandOverAgainAfterMs;
@@ -242,7 +253,8 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
                       only_duplicates, may_block);
   };
   if (marker != nullptr) {
-    // The open transaction is the producer's next one, so the marker is a late duplicate.
+    // A marker that bumps the producer epoch carries the epoch of the producer's next transaction. If that
+    // transaction is already open, the marker is a late duplicate and must not end it.
     if (marker->bumps_epoch() && log.HasOngoingTransaction(marker->producer_id, marker->producer_epoch))
       return storage::AppendResult{.rejection = kafka::ErrorCode::kInvalidProducerEpoch};
     StatusOr<storage::AppendResult> appended = append();
@@ -303,7 +315,8 @@ Status Partition::Reject(std::span<const char> batches, const storage::AppendRes
   const auto has_loss_since = [this](LeaderEpoch epoch) {
     return role_.context().has_loss_since(topic_id_, name().partition, epoch);
   };
-  // The producer retries from its first unacknowledged batch on, which may precede this one.
+  // If a data loss explains the gap in the sequence numbers, the producer gets a retriable error. The batch
+  // is not accepted at once, because the producer's first unacknowledged batch may precede this one.
   if (result.rejection == kafka::ErrorCode::kOutOfOrderSequenceNumber &&
       AllowGapAfterLoss(local_.log(), batches, has_loss_since))
     return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
@@ -319,8 +332,10 @@ Status Partition::CheckOrder(std::span<const char> batches) {
   if (known == producers.end() || known->second.batch_count == 0)
     DOHLE_RETURN_IF_ERROR(rejected_producers_.TakeErrorBefore(*sequence));
   if (known != producers.end()) {
-    // The previous leader may have lost the batches in a gap. OUT_OF_ORDER_SEQUENCE_NUMBER would make
-    // librdkafka start a new epoch, and write its unacknowledged records of other partitions twice.
+    // If a known producer's first batch under this leader leaves a gap in the sequence numbers, the missing
+    // batches may have been lost with the previous leader. The producer then gets a retriable error below.
+    // OUT_OF_ORDER_SEQUENCE_NUMBER would make librdkafka start a new producer epoch, and write its
+    // unacknowledged records of other partitions twice.
     if (!LeavesGap(known->second, *sequence) || known->second.leader_epoch == role_.leadership().leader_epoch)
       return OkStatus();
   }
@@ -336,8 +351,9 @@ void Partition::OnAppend(Appended& result, int64_t now_ms, Notifications& notifi
   local_.OnAppend(result.bytes, now_ms);
   LeaderState* leader = role_.leader_state();
   if (leader != nullptr) leader->OnAppend(result, notifications);
-  // The offset comes from the result and not from the log end. A duplicate shows only that its own records
-  // are durable, whereas later records may still be waiting for their flush.
+  // The durable end is taken from the result of the append, and not from the log end. If the batch was a
+  // duplicate, only its own records are known to be durable, and later records may still be waiting for their
+  // flush.
   if (!result.flush_due) role_.UpdateDurableEnd(result.last_offset + 1, notifications);
   result.committed = leader == nullptr && !result.flush_due;
   // A consumer can read new records as soon as the producer learns that they are committed.
@@ -410,8 +426,9 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
 
 namespace {
 
-// Returns true if a successor may have committed records that this leader lacks. Its clients would take the old end
-// of the log for the current one, and only an error makes them look for the new leader.
+// Returns true if another broker may already have replaced this leader and committed further records. Reads
+// must then fail. Clients would otherwise take this log's end for the end of the partition, and only an error
+// makes them look for the new leader.
 bool MayHaveSuccessor(const ReplicaRole& role) {
   return role.leader_state() != nullptr &&
          (role.deposed() || role.context().may_be_deposed(/*acks_all=*/true));
@@ -431,7 +448,8 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
     if (local_.log().config().restoring()) fetched.status = local_.CheckNotRestoring();
     if (!options.for_rebuild && MayHaveSuccessor(role_)) {
       fetched.status = Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
-      fetched.leader = kNoNode;  // The hint would lead the client back to this broker (KIP-951).
+      // The response names no leader (KIP-951), because the client would be sent back to this broker.
+      fetched.leader = kNoNode;
     }
   }
   if (key_gate_ != nullptr && ok())
@@ -480,8 +498,10 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
       listeners.Add(listener);
     }
   }
-  // The kernel can evict even unflushed records after their write-back. That is unlikely for a short range at the
-  // end of the log, and a probe would add system calls to the most frequent kind of fetch.
+  // Records that are not in the page cache are loaded on an I/O thread below, so that sendfile does not block
+  // the event loop. The check is skipped for a short unflushed range at the end of the log. The kernel is
+  // unlikely to have evicted that range, and the check would add system calls to the most frequent kind of
+  // fetch.
   const bool fresh =
       fetched.records.length == 0 || (fetched.records.length < kMinProbedTailBytes && !fetched.has_more &&
                                       options.offset >= local_.log().recovery_point());
@@ -505,17 +525,19 @@ env::Task<std::vector<ReadReplica>> Partition::ReadReplicas(Offset offset) {
   const bool outdated = role_.context().may_be_outdated();
   std::vector<ReadReplica> replicas;
   if (leader == nullptr) {
-    // A consumer would otherwise stay with a follower that receives nothing, in Java for metadata.max.age.ms.
+    // A follower that may be out of sync sends the consumer back to the leader. The consumer would otherwise
+    // stay with a follower that receives no records. The Java client would stay for metadata.max.age.ms.
     const bool follows = VisibleLeader(leadership.leader) != kNoNode && leadership.leader != role_.node_id();
     if (follows && (outdated || !Contains(leadership.in_sync_replicas, role_.node_id())))
       replicas.push_back({leadership.leader});
     co_return replicas;
   }
   replicas = leader->replication().ReadReplicas(offset, leader->View());
-  // Without a controller, the followers would send the consumer back.
+  // If this broker's metadata may be outdated, it keeps the consumer. When the controller is unreachable, the
+  // followers doubt their metadata too, and would send the consumer back.
   if (outdated) replicas.resize(1);
-  // The reader that holds the tombstones may be an in-sync follower that is being rebuilt. It sends consumers back to
-  // the leader, which must then serve them.
+  // If a reader has asked compaction to keep the tombstones, that reader may be an in-sync follower that is
+  // rebuilding its log. Such a follower sends consumers back to the leader, so the leader serves them itself.
   if (local_.HoldsTombstones(role_.context().NowMs()) && !local_.needs_rebuild()) replicas.resize(1);
   co_return replicas;
 }
@@ -581,12 +603,14 @@ env::Task<PartitionSummary> Partition::Summarize() {
   summary.last_stable_offset = local_.LastStableOffset();
   summary.size_bytes = log.size_bytes();
   summary.has_keys = log.HasKeys();
-  // The groups have no offsets during a restore, so the operator would conclude that none of them waits.
+  // The key order statistics are left out during a restore. The consumer groups have no committed offsets
+  // then, so the operator would wrongly conclude that no group is waiting for a new partition.
   if (key_gate_ != nullptr && !log.config().restoring())
     summary.key_order = key_gate_->Statistics(role_.context().NowMs());
   summary.segment_count = log.segment_count();
   summary.producer_ids = log.producer_count();
-  // A transaction whose marker has not been copied yet is not hanging.
+  // In a mirror or during a restore, a transaction can be open merely because its marker has not been copied
+  // yet. It must not be reported as hanging.
   if (!log.config().copied())
     summary.oldest_transaction_timestamp_ms = log.producers().oldest_transaction_timestamp_ms();
   if (summary.leader) {
@@ -705,7 +729,9 @@ env::Task<LeaderState::Proposal> Partition::HandleIsrUpdateResult(uint64_t id,
   if (role_.leader_state() == nullptr) co_return std::nullopt;
   Notifications notifications;
   const Replication::Outcome outcome = role_.OnIsrUpdateResult(id, result, notifications);
-  // A full disk can keep the metadata from arriving, so the waiting and idle consumers must get their error now.
+  // The controller has reported a newer leader, and a full disk can keep the corresponding metadata from
+  // arriving. The waiting fetches and the idle fetch sessions are therefore notified now, so that the
+  // consumers get an error and look for the new leader.
   if (role_.deposed()) {
     local_.MarkChanged();
     for (auto& consumer : local_.consumers().Live()) notifications.to_wake.push_back(std::move(consumer));

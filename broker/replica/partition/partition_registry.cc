@@ -40,15 +40,17 @@ struct PartitionRegistry::Table {
   using ById = absl::flat_hash_map<TopicId, std::shared_ptr<const Topic>>;
   Shards<ByName> by_name;
   Shards<ById> by_id;
-  // The first call of Sorted() fills this list. A copy of the table is about to change, so it starts without one.
+  // The first call of Sorted() fills this list. The copy constructor leaves it empty, because a table is
+  // copied only in order to be changed.
   mutable std::once_flag sorted_once;
   mutable std::vector<std::shared_ptr<Partition>> sorted;
 
   Table() = default;
   Table(const Table& other) : by_name(other.by_name), by_id(other.by_id) {}
 
-  // Returns all partitions in the order of All(). Background jobs visit them several times a second. In a large
-  // cluster, a broker has few partitions of each topic, so a walk through the topics would mostly find null.
+  // Returns all partitions in the order of All(). The list is cached, because background jobs need it several
+  // times a second. Walking through the topics would be slow in a large cluster, where a broker has few
+  // partitions of each topic and most entries are null.
   const std::vector<std::shared_ptr<Partition>>& Sorted() const {
     std::call_once(sorted_once, [this] {
       std::vector<const Topic*> topics;

@@ -35,7 +35,8 @@ bool AllowGapAfterLoss(storage::Log& log, std::span<const char> batches,
   const storage::ProducerEntry& known = log.producers().producers().at(batch->producer);
   if (known.transactional || known.in_transaction() || known.batch_count == 0 || !LeavesGap(known, *batch))
     return false;
-  // If retention has removed the last batch, its epoch is at most that of the log's start.
+  // If retention has deleted the producer's last batch, the leader epoch at the log start offset serves as an
+  // upper bound for the epoch of that batch.
   const LeaderEpoch epoch =
       log.EpochForOffset(std::max(known.last_batch()->last_offset, log.log_start_offset()));
   if (!has_loss_since(known.leader_epoch == kNoLeaderEpoch ? epoch : known.leader_epoch)) return false;

@@ -13,8 +13,9 @@
 namespace dohle::replica {
 namespace {
 
-// A follower reports this log start offset to make a reassignment wait for its rebuild. Leaders recognise it by
-// being below -1, which means unknown.
+// A follower that must still rebuild its log reports this special log start offset, so that a reassignment
+// does not remove other replicas before then. The leader recognises any value below -1, because -1 itself
+// means unknown.
 constexpr Offset kLogStartBeforeRebuild{-2};
 
 // Requests space for fetched batches. Their content is examined only if ordinary records no longer fit.
@@ -22,7 +23,8 @@ Status ClaimSpaceForFetched(const LocalLog& local, std::span<const char> bytes) 
   if (local.log().config().mirrored()) {
     Status spare = local.ClaimSpace(storage::SpaceUse::kReplicatedMirror, bytes.size());
     if (spare.ok()) return spare;
-    // A failover waits for the followers, and its log no longer grows.
+    // The followers of a mirror normally stop early when the disk fills up. During a failover, they may use
+    // as much space as other followers, because the failover waits for them and the log no longer grows.
     const auto mirror = link::Parse<link::Mirror>(local.log().config().dohle_link_source);
     if (!mirror || mirror->phase != link::Phase::kFailingOver) return spare;
   }
@@ -95,7 +97,8 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
   const Offset start = log.log_start_offset();
   const bool delays_removal =
       replaces_others && start < log.log_end_offset() && log.compaction().Withholds(start);
-  // The fetch offset confirms the records to the leader, but their flush may have failed or still be in progress.
+  // The next fetch confirms all records below its offset to the leader. If flush.messages requires a flush
+  // that has failed or is still in progress, the log must be synced first.
   const bool flush_due =
       storage::SafeEndOffset(log) < log.log_end_offset() && DOHLE_RULE(flush_before_response);
   const bool must_sync =
@@ -106,7 +109,8 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
       sync_token_ == pending_checkpoint_token_.load();
   const Offset stored_start = local_.stored_log_start();
   const bool start_is_unstored = stored_start < start && !delays_removal;
-  // Retention and truncations raise the start without requesting a checkpoint.
+  // Retention and truncations raise the log start offset without requesting a checkpoint, so it is requested
+  // here.
   if (start_is_unstored) local_.RequestCheckpoint();
   co_return FetchPosition{.leader = role_.leads() ? kNoNode : VisibleLeader(leadership.leader),
                           .leader_epoch = leadership.leader_epoch,
@@ -132,7 +136,8 @@ env::Task<Status> ReplicaFollower::SyncCopiedRecords(LeaderEpoch leader_epoch, i
 void ReplicaFollower::RecordCopy(std::span<const char> batches, Offset old_end,
                                  Offset leader_high_watermark) {
   const Leadership& leadership = role_.leadership();
-  // The local metadata may be outdated, but the high watermark never passes an in-sync follower.
+  // An in-sync follower needs no extra sync. The ISR in the local metadata may be outdated, so the offsets
+  // are checked too. A follower whose log ended below the leader's high watermark cannot have been in sync.
   if (old_end >= leader_high_watermark && Contains(leadership.in_sync_replicas, role_.node_id())) return;
   const auto parsed = storage::ParsedBatches::Parse({batches.data(), batches.size()});
   DOHLE_CHECK(parsed.ok() && !parsed->headers.empty());  // The log has accepted these batches.
@@ -149,7 +154,9 @@ void ReplicaFollower::RecordCopy(std::span<const char> batches, Offset old_end,
 env::Task<Status> ReplicaFollower::PrepareCopy(CopySource::Decision decision, int64_t now_ms) {
   storage::Log& log = local_.log();
   auto store = [&]() -> Status {
-    // Retention may have deleted the records of an open transaction whose marker will never arrive.
+    // The log is empty, but its producer state has an open transaction whose records retention may have
+    // deleted. If the leader has already removed the marker, the transaction would never end, so the producer
+    // state is rebuilt.
     if (HasNoLocalRecords(log) && log.first_unstable_offset() &&
         decision.state.removed_end > log.log_end_offset())
       DOHLE_RETURN_IF_ERROR(log.RebuildProducers(now_ms));
@@ -158,7 +165,8 @@ env::Task<Status> ReplicaFollower::PrepareCopy(CopySource::Decision decision, in
   if (decision.state != log.compaction()) {
     const Status stored = co_await OnIoThread(local_.pool(), store);
     if (!stored.ok()) co_return stored;
-    // The cleaner checkpoint shows that the file should exist.
+    // The log now gets an entry in the cleaner checkpoint. After a restart, that entry shows that the log
+    // should have a file with its compaction state.
     if (!local_.cleaned_to()) local_.OnCompaction(Offset(0));
     local_.PublishDamage();
   }
@@ -206,18 +214,21 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
     if (appended.ok()) local_.OnAppend(appended->bytes, now_ms);
     if (appended.ok() && appended->bytes > 0) RecordCopy(*selected, old_end, leader_high_watermark);
   }
-  // The leader's log can start within a batch. The caller then moves the log end, or reports that it cannot.
+  // A first batch that straddles the log end is not a storage failure, because the leader's log can start
+  // within a batch. The caller restarts or truncates the log at that batch, or reports that it cannot.
   if (absl::IsInvalidArgument(appended.status()) && FirstBatchStraddles(batches, old_end))
     co_return appended.status();
-  // A rebuild needs the leader's high watermark and log start offset.
+  // If the append was refused only because the log must be rebuilt, the function continues, because the
+  // rebuild needs the leader's high watermark and log start offset.
   if (!appended.ok() && !absl::IsAborted(admitted)) {
     local_.ReportFailure("append of fetched records", appended.status());
-    // Without the leader's high watermark and log start offset, retention could not free any space.
+    // On a full disk, the function also continues and adopts the leader's high watermark and log start
+    // offset. Retention could not free any space without them.
     if (!absl::IsResourceExhausted(appended.status()) || !local_.usable()) co_return appended.status();
   }
   const Offset end = log.log_end_offset();
-  // The flush of an earlier attempt may have failed. It must be repeated, because the next fetch offset
-  // confirms to the leader that these records are durable here.
+  // A flush may be due even if nothing was appended now, because the flush of an earlier attempt may have
+  // failed. The next fetch offset confirms to the leader that these records are durable here.
   const bool flush_due = appended.ok() && (appended->flush_due || storage::SafeEndOffset(log) < end);
   Notifications notifications;
   local_.AdvanceHighWatermark(leader_high_watermark, notifications);
@@ -272,8 +283,9 @@ env::Task<Status> ReplicaFollower::TruncateToDiverging(LeaderEpoch leader_epoch,
   auto truncate = [&](storage::Log& log) -> Status {
     const Offset target = TruncationOffset(log, local_.high_watermark(), leader_epoch_end);
     DOHLE_RETURN_IF_ERROR(CheckNotNegative(target));
-    // The producer state at that offset is unknown, and an empty log there would claim a higher log start
-    // offset.
+    // The log cannot be truncated to an offset that is only in tiered storage. The producer state at that
+    // offset is unknown, and restarting the log there would raise its log start offset. The caller asks the
+    // leader for a starting state instead.
     if (log.log_start_offset() < target && target < log.local_start_offset())
       return MakeStatus(StatusCode::kOutOfRange, "the logs diverge at the remote offset {}", target.value());
     return RemoveRecords(target, [&] {
@@ -295,7 +307,8 @@ env::Task<Status> ReplicaFollower::RestartAt(LeaderEpoch leader_epoch, Offset of
 env::Task<Status> ReplicaFollower::StartAfter(LeaderEpoch leader_epoch, const storage::RemotePrefix& prefix,
                                               bool diverged, FetchOwner owner) {
   auto restart = [&](storage::Log& log) -> Status {
-    // Partition::SetConfig() would give up the remote records again, and so raise the log start offset.
+    // This broker must first learn that the topic is tiered. Otherwise, Partition::SetConfig() would give up
+    // the remote records again, which would raise the log start offset.
     if (!prefix.empty() && !log.config().remote_storage_enable)
       return UnavailableError("the leader has remote records, but the topic is not tiered on this broker");
     if (!prefix.epochs.empty() && prefix.epochs.back().epoch > leader_epoch)
@@ -303,9 +316,11 @@ env::Task<Status> ReplicaFollower::StartAfter(LeaderEpoch leader_epoch, const st
     if (diverged || prefix.end_offset > log.log_end_offset()) {
       future_replica_.InvalidateFrom(Offset(0));
       const auto remove = [&] { return log.RestartAfter(prefix); };
-      // The leader has verified the objects that replace these segments. That is no evidence if one is known to have
-      // failed since, or if a leader that was elected without this replica has adopted them from the bucket, which
-      // implies a listed loss.
+      // The local segments can normally be deleted, because the leader has verified their copies in the
+      // object store. They are set aside instead in two cases:
+      // - One of the objects is known to have become unusable since then.
+      // - The partition has a recorded data loss. A leader that was elected without this replica may then
+      //   have adopted the objects from the bucket.
       const bool has_uploads =
           !diverged && !prefix.empty() && log.size_bytes() > 0 && log.log_end_offset() > prefix.start_offset;
       using enum storage::SetAsideDescriptor::Origin;

@@ -16,7 +16,9 @@ auto EpochsOf(const Leadership& leadership) {
 Status ReplicaRole::CheckAppend(bool acks_all) const {
   if (!leads() || deposed() || resigning_) return local_.NotLeaderError();
   DOHLE_RETURN_IF_ERROR(local_.CheckNotRestoring());
-  // Until ReplicaRebuilder has stored its decision, only the short log would show the unclean election after a crash.
+  // A leader that was elected with an outdated compacted log accepts no appends until ReplicaRebuilder has
+  // stored its decision to keep that log. Until then, the short log is the only evidence of the unclean
+  // election that would survive a crash.
   if (elected_outdated() && local_.log().compaction().needs_rebuild) return local_.NotLeaderError();
   // Without the leader's state, an append would be committed before the followers have it.
   DOHLE_CHECK((leader_ != nullptr) == (leadership_.replicas.size() > 1));
@@ -45,10 +47,12 @@ StatusOr<LeadershipChange> ReplicaRole::Apply(Leadership leadership, Notificatio
     const auto kind = elected ? LeadershipChange::Kind::kLeader : LeadershipChange::Kind::kFollower;
     change = {kind, VisibleLeader(leadership.leader), leadership.leader_epoch, copying_};
     notifications.to_wake = local_.consumers().Live();
-    // The start of the epoch lowers CompactionState::removed_end, which hides that the log was outdated.
+    // Check now whether the log ends below tombstones that it has missed. AssignEpochStart() below lowers
+    // CompactionState::removed_end to the log end, after which that can no longer be seen.
     if (log.compaction().Withholds(log.log_end_offset())) outdated_generation_ = log.compaction().generation;
     if (!elected) outdated_generation_ = -1;
-    // The archived batches have lower epochs. Partition::SetConfig() starts the epoch when the restore ends.
+    // During a restore, the new epoch does not start in the log yet, because the batches from the backup have
+    // lower epochs. Partition::SetConfig() starts the epoch when the restore ends.
     if (elected && !log.config().restoring())
       DOHLE_RETURN_IF_ERROR(log.AssignEpochStart(leadership.leader_epoch, log.log_end_offset()));
     resigning_ = false;
@@ -57,7 +61,8 @@ StatusOr<LeadershipChange> ReplicaRole::Apply(Leadership leadership, Notificatio
   has_followers_.store(leader_ != nullptr, std::memory_order_relaxed);
   DOHLE_CHECK((leader_ != nullptr) == (leads() && leadership_.replicas.size() > 1));
   DOHLE_CHECK(leading_since_ <= leadership_.leader_epoch);
-  // A copy moves the end of an empty log back if its first batch begins below the log start offset.
+  // The log of a leader never shrinks, except in a mirror or during a restore. There, an empty log is moved
+  // back if the first copied batch begins below the log start offset.
   DOHLE_CHECK(!leads() || local_.log().config().copied() || epoch_start_ <= local_.log().log_end_offset());
   return change;
 }

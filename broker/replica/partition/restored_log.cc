@@ -25,7 +25,8 @@ env::Task<StatusOr<RestoredLog::State>> RestoredLog::Observe() {
   if (local.log().first_unstable_offset()) state.open_transactions = local.log().DescribeProducers();
   std::erase_if(state.open_transactions,
                 [](const auto& producer) { return producer.current_transaction_first_offset == kNoOffset; });
-  // Restart() moves the high watermark without the followers.
+  // The high watermark alone does not prove that the followers have caught up, because Restart() moves it
+  // without them.
   if (LeaderState* leader = partition_.role().leader_state(); leader != nullptr && end > Offset(0)) {
     const Replication& replication = leader->replication();
     state.replicated =
@@ -41,7 +42,8 @@ env::Task<Status> RestoredLog::Restart(const storage::RemotePrefix& prefix) {
   DOHLE_CO_RETURN_IF_ERROR(CheckRole());
   Status restarted = co_await OnIoThread(local.pool(), [&] { return local.log().RestartAfter(prefix); });
   if (!restarted.ok()) local.ReportFailure("restore", restarted);
-  // Consumers and followers ask a mirror where the current epoch begins.
+  // Consumers and followers ask a mirror where its current leader epoch begins, so the emptied log needs that
+  // entry again.
   if (local.log().config().mirrored())
     restarted.Update(local.log().AssignEpochStart(leader_epoch_, local.log().log_end_offset()));
   partition_.future_replica().InvalidateFrom(Offset(0));
@@ -62,7 +64,9 @@ env::Task<Status> RestoredLog::Append(std::string_view batches, Offset start_off
   const auto append = [&](bool may_block) -> StatusOr<storage::AppendResult> {
     if (!may_block && !(log.config().mirrored() && log.has_files())) return absl::UnavailableError("");
     DOHLE_RETURN_IF_ERROR(log.CreateFiles());
-    // While uploads can make room, a tiered topic leaves the last space to the producers of other topics.
+    // If the topic is tiered and has segments that still await their upload, the copy stops well before the
+    // disk is full. The uploads will free space, and the remaining space is left to the producers of other
+    // topics.
     const Offset stable = log.segments().at(log.segments().IndexOf(local.LastStableOffset())).base_offset();
     const bool uploads = log.config().uploads();
     const bool has_backlog = uploads && std::max(log.archived_end(), log.local_start_offset()) < stable;
@@ -70,7 +74,8 @@ env::Task<Status> RestoredLog::Append(std::string_view batches, Offset start_off
     const Status claimed = batches.empty() ? OkStatus() : local.ClaimSpace(*use, batches.size());
     if (claimed.ok()) return log.AppendReplicated(batches, now_ms, may_block);
     if (!may_block) return absl::UnavailableError("");
-    // Only a higher log start offset can free the space of a mirror.
+    // The disk is full. A mirror can free space only by raising its log start offset, so it adopts the new
+    // one although nothing was appended.
     if (log.config().mirrored())
       DOHLE_RETURN_IF_ERROR(log.AdvanceLogStartOffset(std::min(start_offset, local.high_watermark())));
     if (uploads && !has_backlog) DOHLE_RETURN_IF_ERROR(log.MaybeRoll(now_ms, /*force=*/true));

@@ -33,8 +33,8 @@ std::optional<storage::AppendResult> VerificationGuards::Check(
   using kafka::ErrorCode;
   DOHLE_CHECK(batch.transactional() &&
               !producers.HasOngoingTransaction(batch.producer_id, batch.producer_epoch));
-  // A duplicate and an old epoch take precedence, because INVALID_TXN_STATE is fatal for Kafka Streams
-  // (KAFKA-19690).
+  // If the batch is a duplicate or has an old producer epoch, the log decides. Its result takes precedence
+  // over INVALID_TXN_STATE, which is fatal for Kafka Streams (KAFKA-19690).
   const std::optional<storage::AppendResult> by_log = producers.Check(batch, std::nullopt, origin);
   if (by_log && (by_log->duplicate || by_log->rejection == ErrorCode::kInvalidProducerEpoch))
     return std::nullopt;
@@ -51,8 +51,9 @@ std::optional<storage::AppendResult> VerificationGuards::Check(
   if (origin == storage::AppendOrigin::kCoordinator ||
       (known != nullptr && (by_log || known->batch_count > 0)))
     return std::nullopt;
-  // The log accepts any sequence number if it knows no batch of the producer. If it accepted this one while the
-  // producer retries an earlier one whose verification has failed, that retry would be out of order permanently.
+  // The log knows no batch of this producer, so it would accept any sequence number. The producer may still
+  // be retrying an earlier batch whose verification has failed. If the log accepted this later batch first,
+  // every such retry would be out of order.
   const int32_t expected = verification.bumps_epoch ? 0 : guarded ? entry->second.lowest_sequence : INT32_MAX;
   if (batch.base_sequence <= expected) return std::nullopt;
   return storage::AppendResult{
@@ -64,8 +65,9 @@ std::optional<storage::AppendResult> VerificationGuards::Check(
 
 void VerificationGuards::OnMarker(const kafka::TransactionMarker& marker) {
   const std::pair own(marker.producer_id, marker.producer_epoch);
-  // A marker that bumps the epoch already has the epoch of the next transaction, whose first batch may be waiting
-  // for exactly this marker.
+  // A marker that bumps the producer epoch carries the epoch of the next transaction. The guard for that
+  // epoch stays valid, because the first batch of the next transaction may have been waiting for exactly this
+  // marker.
   const auto end = marker.bumps_epoch() ? entries_.lower_bound(own) : entries_.upper_bound(own);
   entries_.erase(entries_.lower_bound({marker.producer_id, ProducerEpoch(INT16_MIN)}), end);
 }
