@@ -14,12 +14,14 @@ using kafka::FetchResponse;
 // Followers and leaders learn about a new epoch within milliseconds of each other. The first retry is
 // therefore quick, because replica.fetch.backoff.ms would dominate the duration of a failover.
 constexpr int64_t kFirstDelayMs = 10;
-// The maximum wait of a fetch while logs are being truncated, so that those partitions can rejoin it soon.
+// While some partitions are held for a truncation or a sync, a fetch waits at the leader for at most this
+// time, so that the next fetch can include those partitions soon.
 constexpr int32_t kWaitWhileTruncatingMs = 10;
 constexpr int64_t kBrokersPerUsualWait = 4;
 constexpr int64_t kIdleWaitsPerTimeout = 6;
-// An empty follower of a tiered topic discards its first response if that shows committed records, so it
-// requests little.
+// The size limit for the first fetch of an empty replica of a tiered topic. The limit is small, because the
+// follower discards the response and asks the leader where to start if the partition already has committed
+// records.
 constexpr int32_t kFirstTieredFetchBytes = 16 << 10;
 
 bool IsSamePosition(const FetchPosition& a, const FetchPosition& b) {
@@ -42,8 +44,8 @@ bool FetchPlan::Follow(const TopicIdPartition& key, const FetchPosition& positio
   if (!is_new && entry.position.leader_epoch >= position.leader_epoch) return false;
   if (is_new) {
     ++counts_[kReady];
-    // The leader removes a partition that a request lists both as fetched and as forgotten, so the pending
-    // removal is cancelled.
+    // The partition may have been removed since the last request. That pending removal is cancelled, because
+    // the leader drops a partition that one request lists both as fetched and as forgotten.
     entry.in_session = forgotten_.erase(key) > 0;
   }
   entry.position = position;
@@ -134,11 +136,14 @@ std::optional<FetchRequest> FetchPlan::Next(BrokerEpoch broker_epoch, int64_t no
 
 int64_t FetchPlan::IdleWaitMs(int64_t now_ms) const {
   const int64_t usual_ms = options_.replica_fetch_wait_max_ms;
-  // Records below replica.fetch.min.bytes would wait too.
+  // The wait is extended only for an idle session in a large cluster. It is not extended if
+  // replica.fetch.min.bytes is above 1, because a few new records would then be delayed for the whole wait.
   if (brokers_ <= kBrokersPerUsualWait || now_ms - changed_ms_ <= usual_ms ||
       options_.replica_fetch_min_bytes > 1)
     return usual_ms;
-  // Neither a new high watermark nor the end of a rebuild, which has a negative start offset, would end the wait.
+  // Every partition must also have nothing left to exchange with the leader. A long wait would delay the
+  // follower's receipt of a new high watermark. It would also delay the report that a rebuild has ended, and
+  // a negative log start offset marks such a rebuild.
   const auto is_committed = [](const Entries::value_type& entry) {
     return entry.second.state == kReady && entry.second.position.log_start_offset >= Offset(0) &&
            entry.second.leader_high_watermark == entry.second.position.fetch_offset;

@@ -60,7 +60,8 @@ struct FetchAction {
     // The offset is out of range, so request the leader's log start and end offsets. The partition is now
     // held.
     kFindOffsets,
-    // The leader no longer has the records locally, so request its starting state. The partition is now held.
+    // The leader has the records only in tiered storage, so ask it where and with which state the local log
+    // should start (see tiered/starting_state.h). The partition is now held.
     kFindStart,
     // The leader epoch is fenced. The partition is not fetched again in this epoch.
     kFailed,
@@ -103,9 +104,10 @@ class FetchPlan {
   // Returns the time at which the next delayed partition becomes ready, or nothing if none is delayed.
   std::optional<int64_t> next_due_ms() const;
 
-  // Lets an idle session wait longer than replica.fetch.wait.max.ms in a cluster of so many `brokers`, whose empty
-  // fetches would otherwise grow with the square of that number. New records end the wait as usual. The caller must be
-  // able to interrupt the fetch. Zero turns that off.
+  // Lets the fetches of an idle session wait longer than replica.fetch.wait.max.ms. `brokers` is the size of
+  // the cluster, and zero disables the longer waits. The wait grows with that size, because the number of
+  // empty fetches would otherwise grow with its square. New records end the wait as usual. The caller must be
+  // able to interrupt a waiting fetch.
   void AllowLongWaits(int64_t brokers) { brokers_ = brokers; }
 
   // Updates the fetch session from the top-level fields of `response`.
@@ -123,18 +125,21 @@ class FetchPlan {
   // This method, Delay(), DelayUntil() and Fail() do nothing if the partition has been removed or has a
   // different leader epoch by now.
   void MoveTo(const TopicIdPartition& key, const FetchPosition& position, Offset leader_high_watermark);
-  // Lets the next fetch report the partition's log start offset if `stored`, which the checkpoints hold, has reached it.
-  // Returns true in that case. The partition must be known.
+  // A follower reports a higher log start offset to the leader only after that offset is in its checkpoint
+  // files. `stored` is the offset in those files. If it has reached the partition's log start offset, the
+  // method lets the next fetch report the new offset, and returns true. The partition must be known.
   bool ConfirmLogStart(const TopicIdPartition& key, Offset stored);
   // Delays the partition after a temporary failure, with exponential backoff.
   void Delay(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t now_ms);
   // Delays a ready partition until `until_ms` for a quota or a busy disk. This does not count as a failure.
   void DelayUntil(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t until_ms);
-  // Calls DelayUntil() for all partitions with a positive lag. None of them can be in the ISR.
+  // Calls DelayUntil() for all partitions that are behind the leader's high watermark. This never delays an
+  // in-sync replica, because the high watermark cannot pass one.
   void DelayLagging(int64_t until_ms);
   // Makes all delayed partitions ready, because the quota that delayed them has changed.
   void EndDelays() { WakeDelayed(INT64_MAX); }
-  // Holds a ready partition whose log should be reset or synced although the leader has reported no error.
+  // Stops fetching a ready partition until MoveTo() or Delay() is called. Use it if the log must be reset or
+  // synced although the leader has reported no error.
   void Hold(const TopicIdPartition& key) { SetState(key, entries_.at(key), kHeld); }
   // Stops fetching the partition for the rest of this leader epoch.
   void Fail(const TopicIdPartition& key, LeaderEpoch leader_epoch);

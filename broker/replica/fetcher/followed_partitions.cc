@@ -12,7 +12,8 @@ namespace {
 constexpr int64_t kThrottledResponsesPerSecond = 20;
 // Each sync occupies one of the I/O threads, which the in-sync replicas need too.
 constexpr size_t kMaxConcurrentSyncs = 2;
-// Two large responses within the first time make a partition busy. It stays busy until it has had none for the second time.
+// A partition moves to a kBulk fetcher when it receives two large responses within kBusyWithinMs. It moves
+// back when it has received none for kCalmAfterMs.
 constexpr int64_t kBusyWithinMs = 1000;
 constexpr int64_t kCalmAfterMs = 10'000;
 
@@ -43,8 +44,8 @@ env::Task<void> FollowedPartitions::Apply(const Change& change) {
   const TopicIdPartition key = KeyOf(*change.partition);
   FetchPosition position;
   if (change.follow) position = co_await change.partition->follower().Position();
-  // The change for the newer epoch is still to come, and it may go to another fetcher. This stale change
-  // is skipped, so that two fetchers never replicate the same partition.
+  // If the partition already has a newer leader epoch, this change is stale and is skipped. The change for
+  // the newer epoch may go to another fetcher, and two fetchers must never replicate the same partition.
   if (change.leader_epoch != kNoLeaderEpoch && position.leader_epoch > change.leader_epoch) co_return;
   if (position.leader == leader_) {
     if (plan_.Follow(key, position)) OnNewPosition(key, position);
@@ -71,7 +72,8 @@ env::Task<void> FollowedPartitions::HandleResponse(const kafka::FetchResponse& r
       const TopicIdPartition key{topic.topic_id, PartitionIndex(data.partition_index)};
       FetchAction action = plan_.HandlePartitionResponse(topic.topic_id, data, NowMs());
       if (action.kind == FetchAction::Kind::kAppend && IsEmptyAndBehind(*plan_.Position(key), data)) {
-        // The position in the plan may be older than the settings of the topic.
+        // An empty replica of a tiered topic may skip the uploaded records. Its position is read again,
+        // because the topic's settings may have changed since the plan stored it.
         const FetchPosition position = co_await partitions_.at(key)->follower().Position();
         if (position.may_skip) {
           plan_.Hold(key);
@@ -90,7 +92,8 @@ env::Task<void> FollowedPartitions::HandleResponse(const kafka::FetchResponse& r
       }
     }
   }
-  // The partitions that catch up pause together, because hundreds of them could otherwise take turns and outrun the disk.
+  // If the disk has made one lagging partition pause, all lagging partitions pause. Hundreds of them could
+  // otherwise take turns and together write faster than the disk.
   if (lagging_paused_until_ms_ > 0) plan_.DelayLagging(std::exchange(lagging_paused_until_ms_, 0));
 }
 
@@ -120,7 +123,8 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
     if (appended.ok()) appended = co_await WritePendingCheckpoints(partition->directory_id());
     if (appended.ok()) appended = co_await append();
   }
-  // ReplicaRebuilder reports its own progress.
+  // kAborted means that the log must be rebuilt first. Nothing is logged here, because ReplicaRebuilder
+  // reports its own progress.
   if (absl::IsAborted(appended)) co_return plan_.Delay(key, leader_epoch, NowMs());
   if (!appended.ok()) co_return ReportFailure(*partition, leader_epoch, "append", appended);
   const FetchPosition position = co_await follower.Position();
@@ -166,7 +170,8 @@ env::Task<void> FollowedPartitions::MoveAfterDelays() {
 
 env::Task<void> FollowedPartitions::TryMove(std::shared_ptr<Partition> partition, FetcherKind to) {
   const bool moved = co_await context_.move(FetcherContext::FetcherId(leader_, index_), partition, to);
-  // The posted change could arrive after the next fetch, and two fetchers would then request the partition.
+  // The partition is removed from this fetcher at once. The move also posts a removal, but that could arrive
+  // after the next fetch, and two fetchers would then request the partition.
   const Change removal{std::move(partition), false};
   if (moved) co_await Apply(removal);
 }
@@ -176,15 +181,17 @@ env::Task<void> FollowedPartitions::ReturnAll() {
   // The order of a hash map would make simulations irreproducible.
   const std::map<TopicIdPartition, std::shared_ptr<Partition>> all(partitions_.begin(), partitions_.end());
   for (const auto& [key, partition] : all) {
-    // The next fetcher would not know a delay, and would have to request a pending truncation again.
+    // A delayed or held partition stays here. The new fetcher would not know about the delay, and would have
+    // to request a pending truncation again.
     if (plan_.IsReady(key, NowMs())) co_await TryMove(partition, FetcherKind::kRegular);
   }
 }
 
 FetcherKind FollowedPartitions::ChooseFetcher(const TopicIdPartition& key, size_t bytes) {
   const bool large = bytes >= static_cast<size_t>(context_.options.replica_fetch_max_bytes) / 2;
-  // A lag of zero does not prove that the copy is complete, because the high watermark stalls while too few
-  // replicas are in sync, although the log keeps growing.
+  // A replica leaves its kCopy fetcher only if the response was also small. A lag of zero alone does not
+  // prove that the copy is complete, because the high watermark stalls while too few replicas are in sync,
+  // although the log keeps growing.
   if (kind_ == FetcherKind::kCopy) return !large && plan_.lag(key) == 0 ? FetcherKind::kRegular : kind_;
   if (kind_ == FetcherKind::kRegular && !large) return kind_;
   const int64_t now_ms = NowMs();
@@ -192,7 +199,8 @@ FetcherKind FollowedPartitions::ChooseFetcher(const TopicIdPartition& key, size_
   const int64_t age_ms = now_ms - latest->second;
   if (large) latest->second = now_ms;
   if (kind_ == FetcherKind::kBulk) return !large && age_ms >= kCalmAfterMs ? FetcherKind::kRegular : kind_;
-  // A move interrupts a long poll, which costs a new connection if the leader runs Apache Kafka.
+  // A partition moves to a kBulk fetcher only if the leader runs Dohle. A move interrupts the long poll of
+  // the new fetcher, which requires a new connection if the leader runs Apache Kafka.
   const bool moves =
       !is_first && age_ms <= kBusyWithinMs && plan_.size() > 1 && context_.options.dohle_epoch_of(leader_);
   return moves ? FetcherKind::kBulk : kind_;
@@ -243,7 +251,8 @@ env::Task<bool> FollowedPartitions::SyncHeld() {
     const auto entry = unsynced_.find(key);
     if (entry == unsynced_.end() || entry->second != epochs[i]) continue;
     if (position.leader != leader_ || position.leader_epoch != epochs[i]) {
-      // The log has gone offline, or the fetcher is about to receive a change.
+      // The partition no longer follows this leader in this epoch. Either its log has gone offline, or the
+      // fetcher is about to receive the leadership change.
       unsynced_.erase(entry);
       plan_.Fail(key, epochs[i]);
     } else if (synced.ok()) {
@@ -259,8 +268,8 @@ env::Task<bool> FollowedPartitions::SyncHeld() {
   co_return succeeded;
 }
 
-// The quota is charged only after a response has arrived. The first responses arrive from all leaders at
-// once, so their size is limited.
+// The quota is charged only after a response has arrived, so it cannot slow down the first responses, which
+// arrive from all leaders at once. Limiting the response size keeps that burst small.
 int32_t FollowedPartitions::MaxResponseBytes() const {
   if (kind_ != FetcherKind::kCopy || context_.quota == nullptr) return INT32_MAX;
   const int64_t share = context_.quota->bytes_per_second() / kThrottledResponsesPerSecond;

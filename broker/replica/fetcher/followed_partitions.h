@@ -51,11 +51,12 @@ struct FetcherCounters {
   metrics::Counter reassignment_bytes;  // The part of `bytes` for replicas that a reassignment is adding.
 };
 
-// A response is only as fast as its slowest partition, so partitions with large responses have their own fetchers.
+// Each leader has fetchers of three kinds. One partition with much data delays all other partitions in the
+// same fetch response, so such partitions get separate fetchers.
 enum class FetcherKind : uint8_t {
   kRegular,
-  kCopy,  // It serves replicas that copy a whole log, until they have caught up.
-  kBulk,  // It serves the other replicas while they keep receiving large responses.
+  kCopy,  // Fetches for replicas that copy a whole log, until they have caught up.
+  kBulk,  // Fetches for other replicas for as long as they keep receiving large responses.
 };
 
 // The state that all fetchers of a broker share.
@@ -68,7 +69,8 @@ struct FetcherContext {
   ReplicationQuota* quota = nullptr;  // The follower's replication quota. It may be null.
   // Calls ReplicaFetchers::Move(). The fetcher `from` must have no fetch in flight.
   std::function<env::Task<bool>(FetcherId from, std::shared_ptr<Partition>, FetcherKind to)> move;
-  // The fetchers repeat slow handshakes in this lane. If they all did so at once, all would time out again.
+  // A fetcher whose connection handshake was too slow holds this lock during its next attempt. If all
+  // fetchers retried at once, they would all time out again.
   std::shared_ptr<env::Lane> slow_handshakes = std::make_shared<env::Lane>();
 };
 
@@ -120,28 +122,32 @@ class FollowedPartitions {
   // Truncates the logs, and then writes their checkpoints. `list_offsets` is the result of the requests for
   // the leader's offsets. A log that fails is fetched again after a delay.
   env::Task<void> Truncate(std::vector<PendingTruncation> truncations, Status list_offsets);
-  // Returns the partitions that have caught up with already committed records since the last call. Their logs
-  // know only when those records were copied, and not when they arrived.
+  // Returns the partitions that have caught up since the last call by copying records that were already
+  // committed. Such a log knows only when it copied those records, so the caller should ask the leader for
+  // their original arrival times.
   std::map<TopicPartition, std::shared_ptr<Partition>> TakeLateCopies() {
     return std::exchange(late_copies_, {});
   }
   bool has_late_copies() const { return !late_copies_.empty(); }
-  // Returns the logs that HandleResponse() and Truncate() have found to need a starting state. They are not
-  // fetched until the caller has removed them from this list and passed them to Truncate().
+  // Returns the tiered logs that must ask the leader where to start (see tiered/starting_state.h).
+  // HandleResponse() and Truncate() add to this list. A log is not fetched until the caller has removed it
+  // from the list and passed it to Truncate().
   std::vector<PendingTruncation>& pending_starts() { return pending_starts_; }
   // Returns true if a partition is not fetched until SyncHeld() has made its log durable
   // (see FetchPosition::must_sync).
   bool has_unsynced() const { return !unsynced_.empty(); }
-  // Syncs those logs, and lets their fetches continue. Returns false if the caller should wait before it
-  // calls again, because a sync has failed.
+  // Syncs the logs that has_unsynced() reports, and resumes their fetches. Returns false if a sync has
+  // failed. The caller should then wait before it calls again.
   env::Task<bool> SyncHeld();
-  // Lets the next fetch report the log start offsets that the checkpoints have stored since the last call (see
-  // FetchPosition::stored_log_start). No fetch may be in flight.
+  // Checks which new log start offsets have reached the checkpoint files since the last call, and lets the
+  // next fetch report them to the leader (see FetchPosition::stored_log_start). No fetch may be in flight.
   void ConfirmStoredStarts();
-  // Returns the ready partitions to their regular fetcher if that is connected. No fetch may be in flight.
+  // Moves the ready partitions of this kBulk fetcher back to their regular fetchers, provided that those are
+  // connected to the leader. No fetch may be in flight.
   env::Task<void> ReturnAll();
   bool has_delayed_moves() const { return !delayed_moves_.empty(); }
-  // Moves the partitions that were waiting for the end of a delay to do so. No fetch may be in flight.
+  // A partition that is delayed by the quota or the disk moves to another fetcher only after its delay. This
+  // method performs the moves whose delays have ended. No fetch may be in flight.
   env::Task<void> MoveAfterDelays();
   // Makes HandleResponse() ignore all further partitions.
   void Stop() { stopped_ = true; }
@@ -152,11 +158,13 @@ class FollowedPartitions {
   // Records that the partition has received `bytes`, and returns the kind of fetcher that should serve it next.
   FetcherKind ChooseFetcher(const TopicIdPartition& key, size_t bytes);
   env::Task<void> TryMove(std::shared_ptr<Partition> partition, FetcherKind to);
-  // Returns false if the partition has left this fetcher since `pending` was created. The outcome must then not
-  // reach the plan, because the partition may have returned within the same leader epoch.
+  // Returns false if the partition has left this fetcher since `pending` was created, even if it has returned
+  // since. The result of that truncation must then not be reported to `plan_`. The plan compares only leader
+  // epochs, and the partition may have returned within the same epoch.
   bool StillOwns(const PendingTruncation& pending) const;
-  // Holds the partition if it must not be fetched at `position` yet, and notes whether its log start offset awaits a
-  // checkpoint. It must follow every change of a position.
+  // Must be called after every change of a partition's fetch position. If the log must be synced before the
+  // next fetch, the method holds the partition. It also remembers whether the log start offset still has to
+  // be checkpointed.
   void OnNewPosition(const TopicIdPartition& key, const FetchPosition& position);
   // Syncs the log of `partition`, and stores the result.
   env::Task<void> Sync(Partition& partition, LeaderEpoch leader_epoch, Status& result);
@@ -185,10 +193,12 @@ class FollowedPartitions {
   std::set<TopicIdPartition> unstored_starts_;  // The partitions whose log start offset awaits a checkpoint.
   // The time of the latest large response, for the partitions that have had one.
   std::map<TopicIdPartition, int64_t> large_response_ms_;
-  // The next fetcher would not know the delays of these partitions, so they move only afterwards.
+  // The partitions that should move to another kind of fetcher once their delay has ended. They do not move
+  // earlier, because the new fetcher would not know about the delay.
   std::map<TopicIdPartition, FetcherKind> delayed_moves_;
   int64_t bytes_ = 0;
-  int64_t lagging_paused_until_ms_ = 0;  // The appends of the current response have asked for this pause.
+  // The end of the longest pause that the disk has imposed on a lagging partition of the current response.
+  int64_t lagging_paused_until_ms_ = 0;
   bool stopped_ = false;
 };
 

@@ -122,7 +122,8 @@ env::Task<Status> RestartAtFirstBatch(ReplicaFollower& follower, LeaderEpoch lea
   // would be deleted anyway.
   const bool nothing_in_common =
       position.log_start_offset == position.fetch_offset || leader_log_start >= position.fetch_offset;
-  // A leader that was refilled from the bucket has one empty batch in the place of several removed ones.
+  // A leader that has recovered its log from the object store can have one empty batch in the place of
+  // several removed ones. If the local log ends within that batch, it is truncated to the start of the batch.
   if (within && !nothing_in_common && first.record_count == 0) {
     const storage::EpochEnd before_batch{kNoLeaderEpoch, first.base_offset};
     co_return co_await follower.TruncateToDiverging(leader_epoch, before_batch, owner);

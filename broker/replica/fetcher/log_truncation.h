@@ -37,7 +37,8 @@ kafka::ListOffsetsRequest MakeBoundsRequest(NodeId self, const std::vector<Pendi
 void ApplyBoundsResponse(const kafka::ListOffsetsResponse& response, LogBound bound,
                          std::vector<PendingTruncation>& truncations);
 
-// These two functions do the same for the starting states of tiered logs (see tiered/starting_state.h).
+// These two functions build the ListOffsets request for the starting states of tiered logs, and store its
+// response in `starts` (see tiered/starting_state.h).
 kafka::ListOffsetsRequest MakeStartRequest(NodeId self, std::span<const PendingTruncation> starts);
 void ApplyStartResponse(const kafka::ListOffsetsResponse& response, std::span<PendingTruncation> starts);
 
@@ -54,9 +55,12 @@ void ApplyStartResponse(const kafka::ListOffsetsResponse& response, std::span<Pe
 // logs have nothing in common, and this log also restarts at the leader's log start offset.
 env::Task<Status> TruncateLog(const PendingTruncation& pending);
 
-// Restarts the log at the base offset of the first batch in `records`. This is needed if the leader's log
-// start offset is in the middle of that batch and this log has no records in common with the leader's.
-// If the log ends within a first batch without records, it is only truncated to that batch.
+// Handles a fetch response whose first batch begins before the local log end and extends beyond it, so that
+// `records` cannot be appended. There are two valid cases:
+// - The log has no records in common with the leader's, whose log starts in the middle of that batch. The log
+//   is then discarded, and restarts at the base offset of the batch.
+// - The batch contains no records. The log is then truncated to the base offset of the batch.
+//
 // Returns kInvalidArgument in any other situation.
 env::Task<Status> RestartAtFirstBatch(ReplicaFollower& follower, LeaderEpoch leader_epoch,
                                       std::string_view records, Offset leader_log_start,

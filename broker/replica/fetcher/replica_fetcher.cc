@@ -16,27 +16,35 @@ namespace {
 constexpr int64_t kFirstReconnectMs = 20;
 // The fetcher closes the connection if the leader has not ended an interrupted fetch after this time.
 constexpr absl::Duration kInterruptTimeout = absl::Milliseconds(200);
-// A leader that runs Dohle always ends the fetch, so a late response means that it is overloaded, and a handshake would
-// make that worse. The connection counts as broken only if the response is overdue by this time.
+// A leader that runs Dohle always ends an interrupted fetch, so a late response means that the leader is
+// overloaded. Reconnecting would add to its load. The fetcher therefore closes the connection to such a
+// leader only when the response is overdue by this time.
 constexpr int64_t kOverdueFetchMs = 5000;
-// The batches of a reassignment would otherwise repeat the handshakes between all pairs of brokers.
+// A fetcher that copies whole logs keeps its connection for this time after its last fetch. A large
+// reassignment moves partitions in batches, and each batch would otherwise repeat the handshakes between all
+// pairs of brokers.
 constexpr int64_t kUnusedConnectionMs = 60'000;
 constexpr int64_t kExpectedPartitionMs = 2000;
 
-// A host that has lost power does not reject connections. The timeout is short, so that a new attempt reaches
-// the leader soon after it has returned at the same address.
+// The timeout for connecting to the leader. A host that has lost power does not reject connections, so an
+// attempt only ends with this timeout. It is short, so that a new attempt reaches the leader soon after it
+// has returned at the same address.
 constexpr absl::Duration kConnectTimeout = absl::Seconds(2);
-// After this time, a repeated handshake continues outside its turn, so that a frozen leader does not block the others.
+// Fetchers retry slow handshakes one at a time (see ConnectInTurn()). After this time, the next fetcher may
+// begin although the current handshake continues, so that a frozen leader does not block the connections to
+// other leaders.
 constexpr int64_t kMaxHandshakeTurnMs = 4000;
 
-// The producer snapshot in a starting state can exceed 1 MiB, and the size of a response is limited.
+// The maximum number of tiered partitions whose starting state is requested at once. The producer snapshot in
+// each state can exceed 1 MiB, and the size of a response is limited.
 constexpr size_t kMaxStartsPerRequest = 32;
 constexpr absl::Duration kStartPollInterval = absl::Milliseconds(100);
 constexpr absl::Duration kSyncRetryInterval = absl::Milliseconds(250);
 
 constexpr int16_t k35Iv0 = 9, k35Iv1 = 10, k37Iv4 = 19, k39Iv0 = 21, k40Iv3 = 25, k41Iv1 = 27, k42Iv1 = 29;
 
-// Gives `partition` the arrival times of its leader. It may have appended more records since the leader's response.
+// Replaces the record arrival times of `partition` with `times`, which come from its leader. Records that the
+// replica has appended since the leader's response count as having arrived at `now_ms`.
 env::Task<Status> AdoptArrivalTimes(Partition& partition, kafka::ArrivalTimes times, int64_t now_ms) {
   const auto adopt = [&](storage::Log& log, Offset) {
     times.Trim(log.log_start_offset().value(), log.log_end_offset().value());
@@ -115,7 +123,8 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
   const env::RunningTasks::Hold hold = running_.Take();
   FetchPlan& plan = partitions_.plan();
   while (!stopped_) {
-    // The leader may refuse new connections although the regular one still works.
+    // If a kBulk fetcher cannot connect, it gives its partitions back to the regular fetchers. The leader may
+    // refuse new connections although the existing ones still work.
     if (kind() == FetcherKind::kBulk && connect_failures_ > 0 && !leader_.connected())
       co_await partitions_.ReturnAll();
     if (partitions_.has_delayed_moves()) co_await partitions_.MoveAfterDelays();
@@ -131,7 +140,8 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
       if (std::exchange(quota_version_, version) != version) plan.EndDelays();
     }
     const int64_t now_ms = NowMs();
-    // An abandoned attempt would be reported as the loss of the leader.
+    // WaitForPartitions() may close the connection, so it must not run during a connection attempt. The
+    // aborted attempt would be reported as the loss of the leader.
     if (plan.empty() && !connecting_ && !copying_times_) {
       co_await WaitForPartitions();
       continue;
@@ -142,8 +152,8 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
     }
     const BrokerEpoch broker_epoch = options_.broker_epoch();
     if (broker_epoch < BrokerEpoch(0)) {
-      // Without a broker epoch, the leader could not distinguish this process from the previous one
-      // (KIP-903).
+      // Nothing is fetched until this broker has registered. Without a broker epoch, the leader could not
+      // distinguish this process from the previous one (KIP-903).
       co_await WaitForChange(std::nullopt);
       continue;
     }
@@ -166,7 +176,8 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
 }
 
 env::Task<void> ReplicaFetcher::WaitForPartitions() {
-  partitions_.plan().OnConnectionLost();  // The leader may evict an unused session.
+  // The next fetch starts a new session, because the leader may evict an unused one.
+  partitions_.plan().OnConnectionLost();
   if (NowMs() < expecting_until_ms_) {
     if (!leader_.connected() && connect_at_ms_ <= NowMs())
       env::Spawn(executor_, OpenConnection(shared_from_this()));
@@ -174,8 +185,9 @@ env::Task<void> ReplicaFetcher::WaitForPartitions() {
     co_return;
   }
   const int64_t until_ms = response_due_ms_ + kUnusedConnectionMs;
-  // Only the fetchers that copy keep an unused connection. It can break silently, and
-  // producers would then wait for the next in-sync replica of any other fetcher.
+  // Only a fetcher that copies whole logs keeps an unused connection. Such a connection can break without
+  // notice. The other fetchers serve in-sync replicas, so producers would have to wait until the failure is
+  // detected.
   const bool copies = kind() == FetcherKind::kCopy;
   const auto is_reusable = [&] { return copies && NowMs() < until_ms && IsConnectedToDohle(); };
   if (is_reusable()) {
@@ -206,8 +218,9 @@ env::Task<void> ReplicaFetcher::WaitForChange(std::optional<int64_t> until_ms) {
   change_ = nullptr;
 }
 
-// Dohle ends the long poll when another request arrives on the connection. For Apache Kafka, the connection must be
-// closed, which costs the fetch session and a new handshake.
+// The method interrupts the fetch by sending an ApiVersions request, because a Dohle leader ends a long poll
+// when another request arrives on the same connection. Apache Kafka does not, so WatchFetch() then closes the
+// connection, which costs the fetch session and a new handshake.
 env::Task<void> ReplicaFetcher::InterruptFetch([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
   if (!waiting_at_leader_ || !leader_.connected() || std::exchange(fetch_interrupted_, true)) co_return;
   WatchFetch();
@@ -261,8 +274,10 @@ env::Task<void> ReplicaFetcher::FetchOnce(kafka::FetchRequest request) {
   env::Spawn(executor_, RunTruncations(shared_from_this()));
 }
 
-// Without this, a reassigned replica would understate the consumers' lag once it leads. No record depends on the
-// times, so a failed request is not repeated. Apache Kafka ignores the field and reports no history.
+// Asks the leader when the records that replicas have just copied originally arrived. The consumer lag in
+// seconds is computed from these times, so a reassigned replica without them would understate the lag once it
+// leads. A failed request is not repeated, because replication does not depend on the times. Apache Kafka
+// ignores the request's `history_format` and returns no times.
 env::Task<void> ReplicaFetcher::CopyArrivalTimes([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
   const env::RunningTasks::Hold hold = running_.Take();
   while (partitions_.has_late_copies() && leader_.connected()) {
@@ -305,10 +320,11 @@ kafka::client::NodeClientOptions ReplicaFetcher::ClientOptions() const {
   options.client_id = fmt::format("broker-{}-fetcher-{}", options_.node_id.value(), id_.second);
   options.request_timeout = absl::Milliseconds(options_.replica_socket_timeout_ms);
   options.connect_timeout = std::min(kConnectTimeout, options.request_timeout);
-  // No batch can exceed socket.request.max.bytes.
+  // A response can exceed its size limit by one batch, and no batch is larger than socket.request.max.bytes.
   options.max_response_bytes = static_cast<size_t>(options_.replica_fetch_response_max_bytes) +
                                static_cast<size_t>(options_.socket_request_max_bytes);
-  // The versions follow from metadata.version. The fetcher backs off itself, because failed fetches count too.
+  // The client does not negotiate API versions, because they follow from metadata.version. It needs no
+  // reconnect backoff either, because the fetcher has its own, which also counts failed fetches.
   return {.connection = options, .negotiation = kafka::client::Negotiation::kNone};
 }
 
@@ -337,7 +353,8 @@ env::Task<Status> ReplicaFetcher::Connect() {
 }
 
 env::Task<Status> ReplicaFetcher::ConnectInTurn() {
-  // Stop() does not wait for this task, so the context may be destroyed first.
+  // The task keeps its own reference to the lane. Stop() does not wait for this task, so `context_` may be
+  // destroyed while the task waits.
   const std::shared_ptr<env::Lane> lane = context_.slow_handshakes;
   const env::LaneGuard in_lane = co_await lane->Enter();
   if (stopped_ || (partitions_.plan().empty() && NowMs() >= expecting_until_ms_))
@@ -349,7 +366,8 @@ env::Task<Status> ReplicaFetcher::ConnectInTurn() {
 }
 
 void ReplicaFetcher::OnConnectionLost(std::string_view what, const Status& cause) {
-  if (!leader_.connecting()) leader_.Disconnect();  // The next attempt continues a slow handshake.
+  // A handshake that is still in progress is not aborted, so that the next attempt can continue it.
+  if (!leader_.connecting()) leader_.Disconnect();
   partitions_.plan().OnConnectionLost();
   if (stopped_ || std::exchange(fetch_aborted_, false)) return;
   connect_at_ms_ =

@@ -54,10 +54,11 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   // Ends the fetch that is waiting at the leader, if there is one.
   env::Task<void> InterruptFetch(std::shared_ptr<ReplicaFetcher> self);
 
-  // Spawns RunStarts() if it is not running and the replica of a tiered partition must ask the leader for the
-  // state with which its local log starts.
+  // Spawns RunStarts() if a replica of a tiered partition must ask the leader where its local log starts (see
+  // tiered/starting_state.h). Does nothing if RunStarts() is already running.
   void MaybeRunStarts();
-  // Spawns RunSyncs() if a log must be synced before its next fetch, unless it is running.
+  // Spawns RunSyncs() if a log must be synced before its next fetch. Does nothing if RunSyncs() is already
+  // running.
   void MaybeRunSyncs();
   // Makes the fetch loop return from WaitForChange().
   void Wake();

@@ -36,7 +36,7 @@ std::shared_ptr<ReplicaFetcher> ReplicaFetchers::FetcherOf(NodeId leader, Fetche
   // A fetcher that is created after Stop() would never be stopped.
   DOHLE_CHECK(!stopped_ && leader != kNoNode);
   const int share = FetcherIndex(key, std::clamp(per_leader_, 1, kMaxFetchersPerLeader));
-  // With these indexes, a fetcher keeps its kind when the number changes.
+  // The kinds are interleaved, so that an index stands for the same kind when num.replica.fetchers changes.
   const int index = kFetcherKinds * share + static_cast<int>(kind);
   std::shared_ptr<ReplicaFetcher>& fetcher = fetchers_[{leader, index}];
   if (fetcher == nullptr) {

@@ -1,8 +1,8 @@
 // Manages the replica fetchers of this broker. It creates up to num.replica.fetchers fetchers for each leader
 // on demand. A fetcher without partitions does no work, and closes its connection within a minute.
 //
-// That number applies to each FetcherKind, so that producers with acks=all do not wait for the large responses of a
-// reassignment, a recovery or a busy partition.
+// The limit applies separately to each FetcherKind. Reassignments, recoveries and busy partitions use their
+// own fetchers, so that their large responses do not delay producers with acks=all.
 //
 // Only the metadata publisher calls Resize() or assigns partitions with Follow(), one call at a time. All other calls,
 // including the removal of an offline partition, may be made on any executor.
@@ -52,9 +52,10 @@ class ReplicaFetchers {
  private:
   using FetcherId = FetcherContext::FetcherId;
 
-  // Moves a partition to a fetcher of another kind, unless it has already left the fetcher `from`. A replica that may
-  // be in sync moves only if that fetcher is connected, so the caller repeats the call after each response.
-  // Returns true if the partition has moved.
+  // Moves a partition from the fetcher `from` to a fetcher of the kind `to`, and returns true if it has
+  // moved. Does nothing if the partition has already left `from`. A replica that may be in sync moves only
+  // once the new fetcher is connected to the leader, so the caller should try again after each fetch
+  // response.
   env::Task<bool> Move(FetcherId from, std::shared_ptr<Partition> partition, FetcherKind to);
   std::shared_ptr<ReplicaFetcher> FetcherOf(const Change& change, const TopicIdPartition& key);
   std::shared_ptr<ReplicaFetcher> FetcherOf(NodeId leader, FetcherKind kind, const TopicIdPartition& key);
@@ -66,7 +67,8 @@ class ReplicaFetchers {
   std::map<FetcherId, std::shared_ptr<ReplicaFetcher>> fetchers_;
   struct Placement {
     std::shared_ptr<ReplicaFetcher> fetcher;
-    std::weak_ptr<Partition> partition;  // It identifies the replica among others with the same name.
+    // Distinguishes this replica from an earlier or later replica of the same partition.
+    std::weak_ptr<Partition> partition;
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
     FetchOwner owner = FetchOwner::kUnchecked;
   };

@@ -9,10 +9,11 @@
 namespace dohle::replica {
 namespace {
 
-// The length of idle time whose unused quota may be spent in a burst. The burst between brokers is short,
-// because with a window of one second, as in Kafka, a reassignment would start at full speed and delay
-// producers. The burst between directories must cover a whole second, because moves are continued only that
-// often (see MaintenanceScheduler).
+// After an idle period, the unused quota of at most this much time may be spent in a burst.
+// - Between brokers, the burst is short. With Kafka's window of one second, a reassignment would start at
+//   full speed and delay producers.
+// - Between log directories, the burst covers a whole second, because MaintenanceScheduler continues the
+//   moves only once a second.
 constexpr int64_t kBurstUs = 100'000;
 constexpr int64_t kBurstOfMovesUs = 1'000'000;
 
@@ -109,7 +110,7 @@ int64_t ReplicationQuota::Record(uint64_t bytes, int64_t now_ms) {
   do {
     next_us = std::max(free_at_us, now_ms * 1000 - burst_us) + cost_us;
   } while (!free_at_us_.compare_exchange_weak(free_at_us, next_us, std::memory_order_relaxed));
-  // If the rate has just changed, the cost above must not become a debt at the new rate.
+  // If SetRate() has run concurrently, the delay above was computed with the old rate, so it is discarded.
   if (std::max<int64_t>(1, bytes_per_second()) != rate) free_at_us_.store(0);
   return next_us / 1000;
 }

@@ -5,9 +5,9 @@
 // - replica.alter.log.dirs.io.max.bytes.per.second limits all moves between its log directories (KIP-113).
 //
 // The topic configs leader.replication.throttled.replicas and follower.replication.throttled.replicas select
-// the replicas for the first two. In-sync replicas are never delayed, and a leader does not count their
-// traffic. Kafka does count it, so that the in-sync followers of a busy partition can use up the whole rate
-// and starve the replica that is being copied.
+// the replicas to which the first two quotas apply. In-sync replicas are never delayed, and a leader does not
+// count their traffic. Apache Kafka does count it, with the result that the in-sync followers of a busy
+// partition can use up the whole rate and starve the replica that is being copied.
 //
 // Bytes are charged after they were copied. The rate therefore holds on average, but a single response may
 // exceed it. Kafka measures the rate in windows instead (replication.quota.window.num). Over several minutes,

@@ -18,8 +18,8 @@
 
 namespace dohle::replica {
 
-// Identifies a follower that keeps fetching through a session, even for partitions that its requests no
-// longer list because nothing has changed in them.
+// Identifies a follower that is fetching through a fetch session. Its requests omit the partitions in which
+// nothing has changed, but each request still counts as a fetch of those partitions.
 struct ActiveFollower {
   NodeId id = kNoNode;
   BrokerEpoch broker_epoch{-1};
@@ -74,10 +74,10 @@ class SessionListener : public FetchListener {
   explicit SessionListener(NodeId follower = kNoNode, BrokerEpoch broker_epoch = BrokerEpoch(-1))
       : follower_(follower), broker_epoch_(broker_epoch) {}
 
-  // Starts the next fetch, whose `waiter` receives all later notifications. `waiter` may be null. If the
-  // caller checks its partitions after this call, it misses no change, because it either sees the change or
-  // is notified. Returns false if finished() is true. The caller must then register a new listener with all
-  // partitions.
+  // Starts the next fetch, whose `waiter` receives all later notifications. `waiter` may be null. The caller
+  // should read its partitions after this call, so that it either sees each change or is notified of it.
+  //
+  // Returns false if finished() is true. The caller must then register a new listener with all partitions.
   [[nodiscard]] bool Begin(std::shared_ptr<FetchWaiter> waiter, int64_t now_ms);
   BrokerEpoch broker_epoch() const { return broker_epoch_; }
 
@@ -86,7 +86,8 @@ class SessionListener : public FetchListener {
     if (const auto waiter = waiter_.load()) waiter->Wake();
   }
   // Returns true if a consumer has received very many notifications without fetching, which means that it has
-  // probably died. Its session may stay for hours, and every append would otherwise notify it.
+  // probably died. The partitions then drop this listener. The fetch session may stay for hours, and every
+  // append would otherwise notify it.
   bool finished() const override { return unconsumed_notifications_.load() >= kMaxUnconsumedNotifications; }
   bool is_persistent() const override { return true; }
   std::optional<ActiveFollower> active_follower() const override {
@@ -100,8 +101,8 @@ class SessionListener : public FetchListener {
   const NodeId follower_;
   const BrokerEpoch broker_epoch_;
   std::atomic<int64_t> last_fetch_ms_{0};
-  // The number of notifications since the last fetch that found no waiter. It is never reset once it has
-  // reached kMaxUnconsumedNotifications.
+  // The number of notifications since the last fetch that arrived while no request was waiting. The counter
+  // is never reset once it has reached kMaxUnconsumedNotifications.
   std::atomic<int> unconsumed_notifications_{0};
   AtomicSharedPtr<FetchWaiter> waiter_;
 };

@@ -23,7 +23,8 @@ struct Leadership {
   std::vector<NodeId> replicas;
   std::vector<NodeId> adding_replicas;
   std::vector<NodeId> removing_replicas;
-  // True if the reassignment only removes replicas. The others must then sync their logs in each leader epoch.
+  // True during a reassignment that only removes replicas. The remaining replicas must then sync their logs
+  // to disk before the reassignment can complete, and must do so again in each new leader epoch.
   bool awaits_sync = false;
   // The replicas outside the ISR that the controller may elect without a loss of records (KIP-966).
   std::vector<NodeId> eligible_leader_replicas;

@@ -7,7 +7,8 @@
 namespace dohle::replica {
 namespace {
 
-// ReplicaFollower::Position() reports such an offset if a reassignment must wait for the follower's rebuild.
+// Returns true for the special log start offset with which a follower reports that it must still rebuild its
+// log, so that a reassignment has to wait (see ReplicaFollower::Position()).
 bool SignalsRebuild(Offset log_start) { return log_start < kNoOffset; }
 
 }  // namespace
@@ -39,7 +40,9 @@ Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, co
   DOHLE_CHECK(leadership.leader_epoch >= leader_epoch_);
   const bool began = leader_epoch_ == kNoLeaderEpoch;
   const bool new_epoch = leadership.leader_epoch != leader_epoch_;
-  // A response can outlive the leadership that sent its proposal, and must not match a proposal of a later one.
+  // Proposal ids start from the partition epoch, so that they differ between leaderships of this broker. The
+  // controller's response to an old proposal can arrive in a later leadership, and must not match a new
+  // proposal.
   if (began) last_id_ = static_cast<uint64_t>(leadership.partition_epoch.value()) << 32;
   std::vector<Follower> followers;
   for (const NodeId id : leadership.replicas) {
@@ -48,8 +51,9 @@ Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, co
     Follower& follower = followers.emplace_back(known == nullptr ? Follower{} : *known);
     follower.id = id;
     const bool in_sync = Contains(leadership.in_sync_replicas, id);
-    // The controller also removes a follower whose log directory has failed, although its broker stays eligible. The
-    // high watermark must not wait for that follower unless it catches up again.
+    // A follower that has left the ISR no longer counts as caught up. The controller may have removed it
+    // because its log directory has failed, although its broker is still eligible to join. The high watermark
+    // must not wait for that follower unless it catches up again.
     if (follower.in_sync && !in_sync) follower.caught_up_ms = kNever;
     follower.can_lead = in_sync || Contains(leadership.eligible_leader_replicas, id);
     if (!new_epoch) continue;
@@ -60,7 +64,8 @@ Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, co
     follower.got_records = false;
     follower.stalled_since_ms = kNever;
     follower.has_fetched = false;
-    // An epoch was skipped, and the leader of that epoch may have made the follower truncate its log.
+    // If a leader epoch was skipped, the follower's known position is discarded, because the leader of that
+    // epoch may have made the follower truncate its log.
     if (leadership.leader_epoch > leader_epoch_ + 1) follower.end = Offset(-1);
   }
   followers_ = std::move(followers);
@@ -227,7 +232,9 @@ std::optional<Replication::Proposal> Replication::ProposeExpansion(NodeId id, co
   const bool lacks = follower->end < view.high_watermark || follower->end < epoch_start_;
   if (lacks && DOHLE_RULE(join_caught_up)) return std::nullopt;
   if (!Eligible(*follower, brokers) || IsStalled(*follower, view)) return std::nullopt;
-  // Joining could end the reassignment. Producers do not wait for the rebuild, however.
+  // A follower that must still rebuild its log may not join, because that could complete a reassignment and
+  // remove an intact replica. It may join anyway if the ISR is below min.insync.replicas, so that producers
+  // do not have to wait for the rebuild.
   if (SignalsRebuild(follower->log_start) && EnoughInSync(view)) return std::nullopt;
   std::vector<NodeId> in_sync = in_sync_;
   in_sync.push_back(id);
@@ -238,7 +245,8 @@ std::optional<Replication::Proposal> Replication::ProposeExpansionAfterUnfencing
                                                                                  const LeaderView& view,
                                                                                  BrokerStateOf brokers) {
   const Follower* follower = Find(id);
-  // Only a recent fetch from this leader epoch and the broker's current epoch shows which records it has now.
+  // The follower's last fetch shows which records it has now only if that fetch is recent, and was sent in
+  // this leader epoch and in the broker's current epoch.
   const bool has_recent_fetch = follower != nullptr && follower->has_fetched &&
                                 view.now_ms - follower->last_fetch_ms <= kMaxFetchAgeMs &&
                                 follower->broker_epoch == brokers(id).epoch;

@@ -90,26 +90,30 @@ class Replication {
   // Updates a follower's state from its fetch. `view` is the state of the log that the fetch has read.
   // Nothing changes unless the result is kAccepted.
   FollowerFetchResult OnFetch(const FollowerFetch& fetch, const LeaderView& view, BrokerStateOf brokers);
-  // Records whether the response to `follower` leaves it behind the log end, because of a quota or a size limit.
-  // A throttle on either broker can delay the remaining records for any time, so that follower is not about to join.
+  // Records whether the latest response leaves `follower` behind the log end, because of a quota or a size
+  // limit. The high watermark does not wait for such a follower while it is outside the ISR, because a
+  // throttle on either broker can delay the remaining records indefinitely.
   void SetLeftBehind(NodeId follower, bool left_behind);
-  // Records that the log directory of `follower` has failed. If that follower is outside the ISR, its earlier fetches
-  // no longer let it join, and the high watermark does not wait for it.
+  // Records that the log directory of `follower` has failed. If that follower is outside the ISR, the leader
+  // forgets that it had caught up. The follower then cannot join on the strength of an earlier fetch, and the
+  // high watermark does not wait for it.
   void OnFollowerOffline(NodeId follower);
 
-  // Records that a follower was caught up until its latest fetch, although its fetch session skipped this
-  // idle partition. The caller calls this after an append, and `end` is the log end offset before that
-  // append. The call has no effect if the follower had not reached `end`.
+  // A fetch session skips idle partitions, so the leader sees no fetches for them. Call this after an append,
+  // to record that `active_follower` was caught up until the latest fetch of its session. `end` is the log
+  // end offset before the append. The call has no effect if the follower had not reached `end`.
   void OnIdleSessionFetch(const ActiveFollower& active_follower, Offset end);
 
-  // Returns the new high watermark, which is never lower than that in `view`. It waits for the members of the
-  // ISR, for a follower whose addition has been proposed, and for followers that are caught up and eligible
-  // to join, unless the last response has left them behind. It does not advance while the ISR is smaller than
-  // min.insync.replicas (KIP-966).
+  // Returns the new high watermark, which is never lower than that in `view`. It does not advance while the
+  // ISR is smaller than min.insync.replicas (KIP-966). Otherwise, it waits for these replicas:
+  // - the members of the ISR,
+  // - a follower whose addition to the ISR has been proposed, and
+  // - the followers that are caught up and eligible to join, unless SetLeftBehind() has excluded them.
   Offset ComputeHighWatermark(const LeaderView& view, BrokerStateOf brokers) const;
   // Returns true if the ISR is large enough to accept an append with acks=all (see lib/kafka/min_in_sync.h).
   bool EnoughInSync(const LeaderView& view) const;
-  // Does the same check after the append was committed. It also counts a follower whose addition is pending.
+  // Returns true if the ISR is large enough to acknowledge an append that has been committed. Unlike
+  // EnoughInSync(), it also counts a follower whose addition to the ISR is pending.
   bool EnoughAfterAppend(const LeaderView& view) const;
 
   // An ISR change to send to the controller. The caller fills in the partition and the topic id, and passes
@@ -122,15 +126,17 @@ class Replication {
   // Proposes to add `follower` if it is eligible, and has reached both the high watermark and the start of
   // the leader's epoch.
   std::optional<Proposal> ProposeExpansion(NodeId follower, const LeaderView& view, BrokerStateOf brokers);
-  // Does the same for a follower that fetched just before the metadata showed its broker as unfenced. Its
-  // next fetch would have the same effect, but may take replica.fetch.wait.max.ms to arrive.
+  // Works like ProposeExpansion() for a follower that fetched just before the metadata showed its broker as
+  // unfenced. The follower's next fetch would have the same effect, but may take replica.fetch.wait.max.ms to
+  // arrive.
   std::optional<Proposal> ProposeExpansionAfterUnfencing(NodeId follower, const LeaderView& view,
                                                          BrokerStateOf brokers);
   // Proposes to remove the followers that lag or that cannot write.
   std::optional<Proposal> ProposeShrinking(const LeaderView& view);
-  // Proposes the unchanged ISR, which lets the controller complete a reassignment that only removes replicas. It
-  // requires that all remaining replicas are in sync and have synced their logs. A follower does that before its first
-  // fetch of the epoch. Unless `repeat` is true, there is only one such proposal for each partition epoch.
+  // A reassignment that only removes replicas may complete once the remaining replicas are in sync and have
+  // synced their logs to disk. This method reports that by proposing the unchanged ISR. A follower
+  // counts as synced once it has fetched in this leader epoch, because it syncs before that fetch. Unless
+  // `repeat` is true, the method makes only one proposal in each partition epoch.
   std::optional<Proposal> ProposeCompletion(const LeaderView& view, bool repeat);
   // Returns true if `follower` is in the ISR and has been unable to write for kMaxStallMs. The caller
   // should then call ProposeShrinking() immediately and not wait for the periodic check.
@@ -139,10 +145,12 @@ class Replication {
   // leader cannot write or is damaged. Returns nothing unless CanHandOver() is true and every in-sync
   // follower has reached the log end or `required_end`, whichever is lower.
   std::optional<Proposal> ProposeHandover(const LeaderView& view, Offset required_end = Offset(INT64_MAX));
-  // Returns false if a handover is impossible even after the followers have caught up. That is the case if
-  // the remaining ISR would be too small, or if the controller has already rejected a handover in this leader
-  // epoch. Apache Kafka's controller does not support handovers. A leader that needs a rebuild requires only one
-  // successor, because it has all records and joins the ISR again with its first fetch.
+  // Returns false if this leader cannot hand over its leadership even after the followers have caught up.
+  // There are two such cases:
+  // - The controller has already rejected a handover in this leader epoch, as Apache Kafka's controller does.
+  // - The ISR would be smaller than min.insync.replicas without this leader. If the leader only needs to
+  //   rebuild its compacted log, one other in-sync replica is enough, because the leader has all records and
+  //   rejoins the ISR with its first fetch.
   bool CanHandOver(const LeaderView& view) const;
 
   // Applies the controller's response to the proposal `id`.
@@ -154,9 +162,10 @@ class Replication {
   // it.
   std::optional<Proposal> ProposalToRetry(uint64_t id);
 
-  // Returns the lowest log start offset of the replicas that are alive or can be elected, for DeleteRecords. The result
-  // is -1 while one of them has not reported its log start offset. Apache Kafka ignores all dead replicas, so the
-  // deleted records return if it elects one of them.
+  // Returns the low watermark for DeleteRecords, which is the lowest log start offset of the replicas that
+  // are alive or can be elected. The result is -1 while one of them has not reported its log start offset.
+  // Apache Kafka ignores all dead replicas instead, so deleted records reappear there if such a replica
+  // becomes the leader.
   Offset LowWatermark(Offset own_log_start, BrokerStateOf brokers) const;
   // Returns the leader, followed by the in-sync followers that have `offset`.
   std::vector<ReadReplica> ReadReplicas(Offset offset, const LeaderView& view) const;
@@ -173,10 +182,12 @@ class Replication {
     Offset log_start{-1};
     Offset leader_end_at_last_fetch{-1};
     int64_t last_fetch_ms = kNever;
-    bool has_fetched = false;                 // True if it has fetched in this leader epoch.
-    int64_t caught_up_ms = kNever;            // The last time at which it had the leader's whole log.
-    bool got_records = false;                 // True if it was sent the records at `end`.
-    int64_t stalled_since_ms = kNever;        // The time at which it first requested them again.
+    bool has_fetched = false;       // True if it has fetched in this leader epoch.
+    int64_t caught_up_ms = kNever;  // The last time at which it had the leader's whole log.
+    bool got_records = false;       // True if it was sent the records at `end`.
+    // The time at which the follower first requested the records at `end` again, although it had received
+    // them.
+    int64_t stalled_since_ms = kNever;
     std::optional<BrokerEpoch> broker_epoch;  // The broker epoch in its last fetch.
     bool left_behind = false;                 // See SetLeftBehind().
   };
@@ -211,12 +222,14 @@ class Replication {
   Offset own_end_{0};
   std::vector<Follower> followers_;
   std::vector<NodeId> in_sync_;
-  std::vector<NodeId> must_sync_;  // The replicas that stay, while Leadership::awaits_sync is true.
+  // The replicas that a reassignment keeps. The list is empty unless Leadership::awaits_sync is true.
+  std::vector<NodeId> must_sync_;
   PartitionEpoch sync_confirmed_in_{-1};
   uint64_t last_id_ = 0;
   LeaderEpoch handover_refused_ = kNoLeaderEpoch;
   bool deposed_ = false;
-  // The proposal that may have taken effect. It counts until the controller or the metadata has decided it.
+  // The proposal whose outcome is unknown. The leader assumes that it may have taken effect, until the
+  // controller's response or the metadata shows the result.
   std::optional<Pending> pending_;
   // The id of the proposal whose response is outstanding, even if the metadata has superseded it.
   std::optional<uint64_t> in_flight_;
