@@ -69,8 +69,9 @@ std::vector<kafka::Loss> LossesOfIncompleteLog(const IncompleteLog& log, Offset 
   };
   const bool has_moved = kept_end == kNoOffset;
   if (!has_moved && kept_end < log.high_watermark) add(kept_end, log.high_watermark);
-  // The controller reports such a possible loss for a partition with several replicas. A reassignment of an only replica
-  // merely copies the loss.
+  // Records above the checkpoint may be lost too. The broker reports that only for a partition's only
+  // replica, because the controller reports it if there are several. It also does so if that replica has been
+  // reassigned, because the new replica has merely copied the incomplete log.
   if (log.was_alone && (log.may_lack_more || has_moved))
     add(has_moved ? kNoOffset : std::max(kept_end, log.high_watermark), kNoOffset);
   return losses;

@@ -1,6 +1,6 @@
-// Holds what a broker has found out about lost records, until the cluster no longer needs it from that broker. Every log
-// directory stores a copy in the file kFindingsFile, because a later start could not find the evidence again. The
-// functions are pure.
+// Holds the evidence of lost records that a broker has found, until the broker has reported the loss or ruled
+// it out. The broker could not find this evidence again after a restart, so every log directory stores a copy
+// in the file kFindingsFile. The functions are pure.
 #pragma once
 
 #include <map>
@@ -13,26 +13,34 @@
 
 namespace dohle::replica {
 
-// The file exists from the first start on, so its absence also reveals a disk that was formatted again.
+// The broker creates this file at its first start. A log directory without the file is therefore new, or its
+// disk has been formatted again.
 inline constexpr std::string_view kFindingsFile = "dohle-suspected-losses";
 
-// A log that has lost all its records or its last ones. That is no loss yet, because another replica or the bucket may
-// have them.
+// Describes a local log that has lost all its records or its last ones. This does not count as a data loss
+// yet, because another replica or the object store may have the records.
 struct IncompleteLog {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;  // The epoch of the partition when the damage was found.
-  Offset high_watermark{0};    // The checkpoint shows that the records below it were committed.
-  bool may_lack_more = false;  // False if a clean shutdown has written that checkpoint.
-  // True if the partition has had no other replica, so that the controller had no logs to compare.
+  Offset high_watermark{0};  // The checkpointed high watermark. The records below it were committed.
+  // True if committed records above `high_watermark` may be missing too. It is false if the checkpoint was
+  // written by a clean shutdown.
+  bool may_lack_more = false;
+  // True if this was the partition's only replica. The controller then had no other logs to compare it with,
+  // and cannot notice the loss itself.
   bool was_alone = false;
 
   friend bool operator==(const IncompleteLog&, const IncompleteLog&) = default;
 };
 
 struct Findings {
-  std::string boot_id;  // It lasts as long as the page cache, and is empty if the system does not reveal it.
-  bool lost_power = false;  // If it is true, the replicas may lack committed records without any evidence.
-  int64_t quorum_generation =
-      0;  // The number of recoveries of the metadata quorum that this broker has seen.
+  // The kernel's boot id, which changes when a reboot discards the page cache. It is empty if the system does
+  // not provide one.
+  std::string boot_id;
+  // True if the machine has rebooted after an unclean shutdown. The replicas may then lack committed records
+  // although their files show no damage.
+  bool lost_power = false;
+  // The number of recoveries of the metadata quorum that this broker has seen.
+  int64_t quorum_generation = 0;
   std::map<TopicIdPartition, IncompleteLog> incomplete_logs;  // An entry stays until its replica is in sync.
   std::map<std::string, kafka::Loss> losses;  // The losses that the metadata lacks. The keys are their ids.
 
@@ -40,13 +48,15 @@ struct Findings {
 };
 
 std::string FormatFindings(const Findings& findings);
-// Adds the findings in `text`, and skips its damaged lines. `crashed` is true if the previous process has not shut down
-// cleanly. It has then lost its power if `text` has another boot id than `findings`.
+// Adds the findings in `text`, the content of kFindingsFile, to `findings`. Damaged lines are skipped.
+// `crashed` is true if the previous process did not shut down cleanly. If `text` also has another boot id
+// than `findings`, the machine has rebooted since, and Findings::lost_power is set.
 void AddStoredFindings(std::string_view text, bool crashed, Findings& findings);
 
-// Returns the losses that remain when the replica of `log` is in sync again. `kept_end` is the end of the records that the
-// partition then has from `log.leader_epoch` and earlier epochs, or kNoOffset if the broker no longer has a replica. The
-// results do not name their partition yet.
+// Returns the data losses to report once the incomplete replica `log` is in sync again or has been removed.
+// `kept_end` is the offset up to which the partition now has records of `log.leader_epoch` and earlier
+// epochs. It is kNoOffset if this broker no longer has the replica. The caller must fill in the topic and
+// partition of each result.
 std::vector<kafka::Loss> LossesOfIncompleteLog(const IncompleteLog& log, Offset kept_end);
 
 }  // namespace dohle::replica

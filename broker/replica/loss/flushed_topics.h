@@ -1,7 +1,7 @@
 // Tracks the topics for which every record that this broker has acknowledged is on its disk, because the
-// topic has flush.messages=1. After a power failure, the topic's current configuration does not prove that,
-// because flush.messages may have been set after the lost records were written. LossWatcher therefore stores
-// this list on disk, and reads it when the broker starts.
+// topic has flush.messages=1. Such a topic loses nothing in a power failure. The topic's configuration after
+// the restart does not prove that, because flush.messages may have been set after the lost records were
+// written. LossWatcher therefore stores this list on disk, and reads it when the broker starts.
 //
 // The class does no I/O, and it is not thread-safe.
 #pragma once
@@ -24,8 +24,8 @@ class FlushedTopics {
   std::string Format() const;
   bool Contains(const TopicId& topic) const { return flushed_.contains(ToString(topic)); }
 
-  // Removes the topics that no longer have flush.messages=1. If `may_add` is true, it also adds each topic
-  // that has this setting, once the records that were written before the setting was first seen have been
+  // Removes the topics that no longer have flush.messages=1. If `may_add` is true, the method also adds the
+  // topics that have this setting. A topic is added only after its records from before the setting have been
   // flushed. `now_ms` is the wall-clock time.
   void Update(const PartitionRegistry& partitions, int64_t now_ms, bool may_add);
 

@@ -18,11 +18,13 @@ using kafka::Loss;
 using metadata::MetadataImage;
 using metadata::PartitionRegistration;
 
-// A follower that has set records aside usually rejoins the ISR afterwards, which causes an earlier search.
+// The usual interval between two searches for directories with set-aside records. It can be long, because a
+// follower that has set records aside usually rejoins the ISR, and that metadata change triggers an earlier
+// search.
 constexpr absl::Duration kDirectorySearchInterval = absl::Seconds(30);
 constexpr absl::Duration kSoonestDirectorySearch = absl::Seconds(1);
 constexpr absl::Duration kFindingsPollInterval = absl::Milliseconds(10);
-// Only names of at least this length are shortened in the name of a directory.
+// When a partition directory is renamed, a topic name of at least this length may have been truncated.
 constexpr size_t kShortenedTopicBytes = 200;
 
 // Returns the state of a partition that has a replica on `broker`, or null.
@@ -33,7 +35,8 @@ const PartitionRegistration* FindReplica(const MetadataImage& image, const Topic
   return state != nullptr && state->HasReplica(broker) ? state : nullptr;
 }
 
-// A leader that awaits a refill may still get its records back from the bucket.
+// Returns true if `broker` is in the ISR of a partition that has a working leader. A leader that is still
+// copying records from the object store does not count, because it may yet recover the missing ones.
 bool ServesInSync(const MetadataImage& image, const PartitionRegistration& state, NodeId broker) {
   return state.leader != kNoNode && state.InIsr(broker) && !metadata::AwaitsRefill(image, state);
 }
@@ -42,18 +45,22 @@ int64_t GenerationOf(const metadata::BrokerRegistration& broker) {
   return broker.epoch.value() / recovery::kGenerationOffsets;
 }
 
-// A log usually becomes stray because its topic was deleted or its replica was moved while the broker was down.
+// Returns true if the stray log in `directory` may indicate that the cluster has lost metadata. Returns false
+// if the usual explanation is plausible, which is that its topic was deleted or its replica was reassigned
+// while the broker was down.
 bool IsUnexplained(const MetadataImage& image, NodeId broker, int64_t known_generation,
                    const storage::LogRegistry& logs, const storage::StrayDirectory& directory) {
   const metadata::BrokerRegistration* own = image.cluster.Broker(broker);
-  // A recovery of the quorum clears the incarnation ids, and the next registration is in a new generation. An older copy
-  // of the metadata has an older broker epoch.
+  // The metadata may have lost the log's topic in two cases. A recovery of the quorum shows in a cleared
+  // incarnation id, or in a registration with a newer generation. A return to an older copy of the metadata
+  // shows in a broker epoch that is older than the one on disk.
   if (own != nullptr && (own->incarnation_id.is_zero() || GenerationOf(*own) > known_generation ||
                          own->epoch < logs.previous_broker_epoch()))
     return true;
   if (directory.topic_id.is_zero() || image.topics.Find(directory.topic_id) != nullptr) return false;
   if (own == nullptr) return true;
-  // After a clean shutdown, the manifests list every log that the broker has served.
+  // After a clean shutdown, the manifests of the log directories list every log that the broker has served.
+  // If none of them lists this log, a deletion or a reassignment cannot explain it.
   const auto proves_it_unknown = [&](const auto& each) {
     const auto entry = each->manifest().find(directory.partition);
     return each->clean_shutdown() && !each->manifest().empty() &&
@@ -63,8 +70,9 @@ bool IsUnexplained(const MetadataImage& image, NodeId broker, int64_t known_gene
          directory.partition.topic.size() < kShortenedTopicBytes;
 }
 
-// A producer continues after its acknowledged batches even if the log has lost them. If the log remembered an earlier
-// batch, it would respond with OUT_OF_ORDER_SEQUENCE_NUMBER, which can be fatal for the producer.
+// Makes a log that has lost its last records forget its idle producers. A producer continues with the
+// sequence number after its last acknowledged batch, even if that batch is lost. If the log still remembered
+// an earlier batch, it would respond with OUT_OF_ORDER_SEQUENCE_NUMBER, which can be fatal for the producer.
 env::Task<void> ForgetSequenceNumbers(Partition& partition) {
   auto forget = [](storage::Log& log, Offset) {
     log.EvictIdleProducers(0);
@@ -108,11 +116,13 @@ void LossWatcher::Add(Loss loss) {
 }
 
 env::Task<Status> LossWatcher::Record(Loss loss) {
-  // An earlier write would replace the findings that the start has not read yet.
+  // Nothing is recorded before the broker has registered. Writing the file too early would overwrite the
+  // findings of the previous process before they have been read.
   if (image_ == nullptr) co_return UnavailableError("the broker has not registered yet");
   Add(loss);
   const Status saved = co_await SaveFor({loss.topic_id, PartitionIndex(loss.partition)});
-  // Check() also reports a loss that the file lacks, so a later attempt succeeds without the file.
+  // If the file cannot be written, Check() still sends the loss to the controller. A later call then succeeds
+  // without the file, because the metadata has the loss.
   co_return metadata::FindLoss(*image_, loss) || kafka::HasDisposableRecords(loss.topic) ? OkStatus() : saved;
 }
 
@@ -138,10 +148,12 @@ env::Task<void> LossWatcher::Publish(const metadata::MetadataUpdate& update) {
   const std::vector<AssignedPartition> changed = ChangedPartitions(update, node_id_, all);
   for (const AssignedPartition& each : changed) {
     const TopicIdPartition key{each.topic->id, each.partition};
-    // A replica that returns after a reassignment has missed records, even if its log is as it was at the start.
+    // If a replica was reassigned away and has now returned, it has missed records in between. It no longer
+    // counts as having been in sync, even if its log is unchanged since startup.
     if (!all && starts_.contains(key) && FindReplica(*update.before, key, node_id_) == nullptr)
       starts_[key] = kNoOffset;
-    // A cancelled reassignment can leave an incomplete log alone.
+    // A cancelled reassignment can leave an incomplete log as the partition's only replica. This broker must
+    // then report the possible loss itself.
     const PartitionRegistration& state = *each.registration;
     const bool unproven = metadata::HasNoCompleteReplica(state) ||
                           state.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering;
@@ -153,7 +165,8 @@ env::Task<void> LossWatcher::Publish(const metadata::MetadataUpdate& update) {
     next_search_ = std::min(next_search_, env_.clock.Now() + kSoonestDirectorySearch);
   if (const metadata::BrokerRegistration* own = update.after->cluster.Broker(node_id_))
     findings_.quorum_generation = std::max(findings_.quorum_generation, GenerationOf(*own));
-  // After the registration, the controller overwrites the evidence of a replaced disk.
+  // The findings are saved before the broker registers. Afterwards, the controller overwrites the metadata
+  // that shows that a disk was replaced.
   if (!own_registration_.begun() || all) co_await Save();
   own_registration_.ObserveImage(*update.after);
   if (own_registration_.begun()) image_ = update.after;
@@ -169,7 +182,8 @@ env::Task<void> LossWatcher::ExamineStart(metadata::ImagePtr image) {
     stored.boot_id = id.substr(0, id.find('\n'));
     for (const auto& directory : directories_.registry().directories()) {
       const auto text = env_.file_system.ReadFileToString(env::JoinPath(directory->path(), kFindingsFile));
-      // A disk that is formatted again can get the same id, so only the files show that a broker has used it before.
+      // A disk that is formatted again can get the same directory id. Only the presence of these files
+      // therefore shows that an earlier process has used the directory.
       if (!absl::IsNotFound(text.status()) || !directory->manifest().empty() ||
           !directory->recovery_points().empty())
         used.insert(directory->id());
@@ -220,7 +234,8 @@ env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const st
   const bool unassigned = assigned == kUnassignedDirectory || assigned == kMigratingDirectory;
   const bool emptied = !is_listed && !has_files && (unassigned ? used.empty() : !used.contains(assigned));
   if (!emptied && found.high_watermark <= end) co_return;
-  // An earlier finding stays, because the partition may have used the lost offsets again in a later epoch.
+  // If the log already has a finding from an earlier start, that finding keeps its epoch and high watermark.
+  // The partition may have reused the lost offsets in a later epoch, so the new values could hide the loss.
   IncompleteLog& log = findings_.incomplete_logs.try_emplace(key, found).first->second;
   log.may_lack_more = log.may_lack_more || found.may_lack_more || emptied;
   log.was_alone = log.was_alone || found.was_alone;
@@ -254,7 +269,9 @@ env::Task<void> LossWatcher::ExamineDirectory(const MetadataImage& image, storag
   auto read = [&] { return storage::ReadSetAsideContent(env_.file_system, directory.path); };
   const StatusOr<storage::SetAsideDescriptor> content = co_await OnIoThread(env_.blocking_pool, read);
   const bool is_empty = content.ok() ? content->end_offset == kNoOffset : absl::IsNotFound(content.status());
-  if (is_empty && !at_start) co_return;  // Its creator may be about to describe it.
+  // While the broker runs, an empty directory may just be being created, and its creator will write the
+  // descriptor.
+  if (is_empty && !at_start) co_return;
   const metadata::TopicImage* topic = FindTopicOf(image, directory);
   const TopicIdPartition key{topic == nullptr ? directory.topic_id : topic->id,
                              directory.partition.partition};
@@ -262,7 +279,8 @@ env::Task<void> LossWatcher::ExamineDirectory(const MetadataImage& image, storag
       directory.descriptor.emplace(content.value_or(storage::SetAsideDescriptor()));
   descriptor.topic_id = key.topic_id;
   if (const PartitionRegistration* state = FindReplica(image, key, node_id_); state != nullptr && !is_empty) {
-    // A recovery has cut these records off, or their log could not be loaded.
+    // This broker still has the replica, so either log recovery has cut these records off, or the log could
+    // not be loaded. The replica is incomplete if it may end before these records do.
     const std::optional<Offset> end =
         co_await ReadEndOfEpochs(partitions_.Find(key.topic_id, key.partition), state->leader_epoch);
     if (!end) co_return;
@@ -275,7 +293,8 @@ env::Task<void> LossWatcher::ExamineDirectory(const MetadataImage& image, storag
   } else {
     descriptor.origin = kUnknownLog;
     const std::optional<Loss> loss = is_empty ? std::nullopt : LossOfSetAside(image, node_id_, directory);
-    // Only the start has the evidence, so a later attempt relies on its finding.
+    // Whether the stray log is unexplained can be determined only at startup. A later search therefore treats
+    // it as a loss only if the findings or the metadata already have that loss.
     if (loss && (findings_.losses.contains(LossIdOf(*loss)) || metadata::FindLoss(image, *loss) ||
                  (at_start && IsUnexplained(image, node_id_, findings_.quorum_generation,
                                             directories_.registry(), directory)))) {
@@ -284,7 +303,8 @@ env::Task<void> LossWatcher::ExamineDirectory(const MetadataImage& image, storag
       descriptor.origin = kPrecaution;
     }
   }
-  // The descriptor hides the evidence from the next start. A later search repeats a failed write.
+  // Once the directory has a descriptor, the next start does not examine it again. Any finding about it must
+  // therefore be saved first. If either write fails, a later search repeats it.
   bool may_describe = descriptor.origin == kPrecaution && FindReplica(image, key, node_id_) == nullptr;
   if (!may_describe) may_describe = co_await Save();
   auto describe = [&] { (void)storage::DescribeSetAside(env_.file_system, directory.path, descriptor); };
@@ -374,7 +394,8 @@ env::Task<std::vector<Loss>> LossWatcher::Check() {
     return state == nullptr || ServesInSync(*image, *state, node_id_);
   });
   if (starts_.empty()) findings_.lost_power = false;
-  // After a power failure, the list must describe the time before it until all replicas are in sync again.
+  // After a power failure, no topic is added until all replicas are in sync again. Until then, the list must
+  // show which topics were fully flushed before the failure.
   flushed_topics_.Update(partitions_, env_.clock.WallTimeMs(), /*may_add=*/!findings_.lost_power);
   // Only this coroutine removes incomplete logs, so the keys stay valid while it is suspended.
   std::vector<TopicIdPartition> keys;

@@ -1,5 +1,6 @@
-// Gives a repair the batches that only the continuous backup still has. broker/archive/refill provides them.
-// While a tiered topic is being recalled, its uploaded segments count as a backup too.
+// Defines the interface through which a repair reads batches from the continuous backup when no replica has
+// them. broker/archive/refill implements it. While a tiered topic is being recalled, which means copied back
+// to the brokers' disks, its uploaded segments count as a backup too.
 #pragma once
 
 #include <functional>
@@ -16,17 +17,21 @@ class Partition;
 struct BackedUpBatches {
   // Whole and verified batches, beginning with the one that contains the requested offset or follows it.
   std::string batches;
-  // If there are batches, this is the offset up to which the backup has the same history as the replica. Otherwise,
-  // the backup has no intact copy of the requested offsets below it. It is always above the first requested offset.
+  // If `batches` is not empty, the backup has the same history as the replica up to this offset. If `batches`
+  // is empty, the backup has no intact copy of the records from the requested offset up to this one. In both
+  // cases, the value is above the requested offset.
   Offset end{0};
-  // True if there are no batches, and a working store has repeatedly failed to provide the offsets below `end`.
+  // True if `batches` is empty because the objects for the offsets below `end` have repeatedly been
+  // unreadable, although the object store works otherwise.
   bool unreadable = false;
-  // True if that applies to the chunks of a topic that is being recalled, so that waiting for them is futile.
+  // True if the unreadable objects are the uploaded segments of a tiered topic that is being recalled. The
+  // repair then need not wait for tiered storage to provide the records.
   bool uploads_are_lost = false;
 };
 
-// Reads the backup of a partition at the offset `from`. `until` is above `from`, and only limits an empty result.
-// Returns kUnavailable if it is unknown what the backup has.
+// Reads the backup of a partition, starting at the offset `from`. `until` must be above `from`. It does not
+// limit the batches, but only BackedUpBatches::end of a result without batches. Returns kUnavailable if the
+// content of the backup cannot be determined now.
 using BackupSource =
     std::function<env::Task<StatusOr<BackedUpBatches>>(Partition&, Offset from, Offset until)>;
 

@@ -16,7 +16,8 @@
 namespace dohle::replica {
 namespace {
 
-// Shorter passes are repeated so often that they would fill the log.
+// After the first pass, the scrubber logs only passes that took at least this long. Shorter passes repeat so
+// often that their messages would flood the broker's log.
 constexpr absl::Duration kLongPass = absl::Minutes(10);
 constexpr double kKeyScanRateFactor = 4;
 // FindKeys() returns after this time, so that its next call includes the partitions that have a new leader.
@@ -31,7 +32,8 @@ struct KeyScan {
   uint64_t bytes = 0;
 };
 
-// Stops after the first batch that has a key, and before the first batch that cannot be read. Blocks.
+// Checks whether the batches in `slice` have a record with a key. The scan stops after the first such batch,
+// and before the first batch that cannot be read. The function blocks.
 KeyScan ScanSliceForKeys(const env::FileSlice& slice) {
   KeyScan scan{.bytes = slice.length};
   const std::string bytes = storage::ReadIntoMemory(slice).value_or("");
@@ -54,19 +56,21 @@ KeyScan ScanSliceForKeys(const env::FileSlice& slice) {
   return scan;
 }
 
-// Checks about 1 MiB of the oldest unchecked records, and charges their decompressed size to `throttle`. Returns
-// false if it made no progress, because the answer is known, the replica does not lead, the topic is compacted,
-// or the records cannot be read. The caller must hold no lane.
+// Checks about 1 MiB of the oldest unchecked records for keys, and charges their decompressed size to
+// `throttle`. Returns false if it made no progress. That happens if it is already known whether the log has
+// keys, if the replica does not lead, if the topic is compacted, or if the records cannot be read. The caller
+// must hold no lane.
 env::Task<bool> ScanForKeys(Partition& partition, env::BlockingPool& pool, IoThrottle& throttle) {
   if (partition.config()->cleanup_compact || partition.local_log().damaged()) co_return false;
-  // The result is void if the log is truncated, repaired or moved while the lane is free.
+  // The records are scanned outside the lane. The result is discarded if the log has been truncated, repaired
+  // or moved in the meantime, which these values reveal.
   const auto version_of = [](storage::Log& log) {
     return std::tuple(log.latest_epoch(), log.segments().generation(), log.keys().unchecked_from);
   };
   std::optional<std::tuple<LeaderEpoch, uint64_t, Offset>> version;
   auto begin = [&](storage::Log& log, Offset) {
-    // The answer stays unknown while remote records are unchecked, because they are not downloaded for this
-    // purpose.
+    // If the unchecked records begin in tiered storage, the log is not scanned, because records are not
+    // downloaded for this purpose. It then stays unknown whether the log has keys.
     const bool is_local =
         std::max(log.keys().unchecked_from, log.log_start_offset()) >= log.local_start_offset();
     if (!log.HasKeys().has_value() && is_local) version = version_of(log);
@@ -111,7 +115,8 @@ env::Task<void> LogScrubber::FindKeys() {
   const env::MonotonicTime started = env_.clock.Now();
   std::vector<std::shared_ptr<Partition>> pending = partitions_.All();
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  // The partitions take turns, so that a long log does not delay the short gaps that a restart leaves.
+  // The partitions take turns, so that one long log does not delay those that have only a few unchecked
+  // records, as is typical after a restart.
   while (!pending.empty() && env_.clock.Now() - started < kMaxKeyScanTime && !key_throttle_.paused()) {
     for (std::shared_ptr<Partition>& partition : pending) {
       if (key_throttle_.stopped()) co_return;

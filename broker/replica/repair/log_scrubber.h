@@ -25,8 +25,9 @@ class LogScrubber {
   // nothing if the rate is zero.
   env::Task<void> ScrubAll();
 
-  // Finds out whether the partitions that this broker leads have keys, where that is unknown (see KeyTracker). It
-  // reads at four times the rate, because a topic may be waiting for partitions. Does nothing if the rate is zero.
+  // Scans the partitions that this broker leads for records with keys, unless it is already known whether
+  // they have any (see KeyTracker). The scan runs at four times the scrub rate, because a request to add
+  // partitions may be waiting for the result. Does nothing if the rate is zero.
   env::Task<void> FindKeys();
 
   // Makes the current pass and all later ones return soon.

@@ -25,7 +25,7 @@ env::Task<Status> RunSteps(SegmentVerifier& verifier, env::BlockingPool& pool, V
     if (!bytes.ok()) co_return bytes.status();
     if (reached_start) options.max_bytes -= std::min(options.max_bytes, *bytes);
     if (options.verified_bytes != nullptr) *options.verified_bytes += *bytes;
-    // Damage is reported at once and not after the throttle's delay.
+    // If the step has found damage, the throttle is skipped, so that the damage is reported without delay.
     if (options.throttle == nullptr || verifier.found_problem()) continue;
     const bool continues = co_await options.throttle->Consume(std::max(*bytes, std::exchange(min_charge, 0)));
     if (!continues) co_return MakeStatus(StatusCode::kCancelled, "the verification was stopped");
@@ -57,7 +57,8 @@ env::Task<Status> VerifyLog(Partition& partition, env::BlockingPool& pool, Verif
     const Status stepped = co_await RunSteps(*verifier, pool, options);
     if (!stepped.ok() || verifier->found_problem()) {
       auto finish = [&](const ReplicaAccess& replica) -> Status {
-        // The partition must see a device failure, so that it takes the log directory offline.
+        // The error of the verification is returned through Inspect(), so that the partition takes the log
+        // directory offline after a device failure.
         DOHLE_RETURN_IF_ERROR(stepped);
         DOHLE_ASSIGN_OR_RETURN(const std::optional<storage::Damage> damage, verifier->Finish(replica.log));
         if (damage) replica.damage.Add(*damage);
@@ -73,7 +74,8 @@ env::Task<Status> VerifyLog(Partition& partition, env::BlockingPool& pool, Verif
 
 env::Task<Status> VerifyBeforeLoading(Partition& partition, env::BlockingPool& pool, Offset from,
                                       uint64_t max_bytes) {
-  // The caller retries while a repair is pending, and those retries need not read anything.
+  // The verification is skipped while a repair is already pending. The caller keeps retrying during that
+  // time, and the retries need not read the records again.
   if (!partition.local_log().damaged() || !partition.local_log().needs_repair()) {
     const VerificationOptions options{.from = from, .max_bytes = max_bytes};
     const Status verified = co_await VerifyLog(partition, pool, options);

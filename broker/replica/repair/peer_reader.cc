@@ -17,7 +17,8 @@ using kafka::client::NodeClient;
 // This is the first version with topic ids, and every broker of a KRaft cluster supports it.
 constexpr kafka::VersionRange kPeerFetchVersions{13, 13};
 constexpr int32_t kFetchBytes = 1 << 20;
-// A leader needs some time for records that are only in the object store.
+// The max_wait_ms of a fetch for a rebuild. The leader needs some time to download records that are only in
+// the object store.
 constexpr int32_t kRebuildWaitMs = 500;
 constexpr int32_t kNoSessionEpoch = -1;
 constexpr absl::Duration kPeerConnectTimeout = absl::Seconds(2);
@@ -53,7 +54,8 @@ StatusOr<std::string> BatchesOf(NodeId peer, const kafka::FetchResponse& respons
   if (error == ErrorCode::kOffsetOutOfRange)
     return MakeStatus(StatusCode::kOutOfRange, "broker {} has no copy of the records", peer.value());
   if (error != ErrorCode::kNone) return Unavailable(peer, kafka::Name(error));
-  // The empty response of a diverging log does not show that the log has no further batch.
+  // If the peer's log diverges, its response has no records. That must not be reported as kNotFound, because
+  // the peer may well have further batches.
   if (data.diverging_epoch.end_offset >= 0)
     return MakeStatus(StatusCode::kOutOfRange, "the log of broker {} has other epochs", peer.value());
   if (!data.records || data.records->empty())

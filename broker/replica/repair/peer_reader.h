@@ -27,24 +27,29 @@ class PeerReader {
   virtual ~PeerReader() = default;
 
   // Returns the batches of `peer`, starting with the one that contains `offset` or follows it. The last batch
-  // may be cut off. Returns kDataLoss if the peer knows that its copy is corrupt or lost, kOutOfRange if the
-  // offset lies outside its log, kNotFound if it has no committed batch there, and kUnavailable if it is
-  // unknown what it has.
+  // may be cut off. The errors are:
+  // - kDataLoss if the peer knows that its copy is corrupt or lost.
+  // - kOutOfRange if the offset lies outside the peer's log.
+  // - kNotFound if the peer has no committed batch at the offset.
+  // - kUnavailable if it cannot be determined now what the peer has.
   //
-  // Unless `epoch` is kNoLeaderEpoch, a peer whose log has that epoch up to `offset` also returns uncommitted
-  // batches. Apache Kafka does not, and the result kOutOfRange then proves nothing. Such a read skips lost
-  // segments, so a gap in its result is no evidence of compaction. It returns kNotFound for a lost offset only
-  // if no batch follows.
+  // If `epoch` is not kNoLeaderEpoch, the read differs in two ways:
+  // - A Dohle peer whose log has that epoch up to `offset` also returns uncommitted batches. Apache Kafka
+  //   does not, so kOutOfRange does not prove that the peer has no copy.
+  // - The read skips lost segments, so a gap in the result need not come from compaction. For a lost offset,
+  //   it returns kNotFound only if no batch follows.
   virtual env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset,
                                                 LeaderEpoch epoch) = 0;
-  // Works like Read(), but `leader` responds only in `leader_epoch`, and treats the request like a consumer's.
-  // It returns kUnavailable for records that it is repairing or must rebuild. A leader may pass an in-sync follower.
+  // Reads batches for the rebuild of a compacted replica. It works like Read(), but the broker `leader`
+  // responds only in `leader_epoch`, and treats the request like a consumer's. Returns kUnavailable for
+  // records that this source is repairing or must rebuild itself. If the calling broker is the leader, it may
+  // pass an in-sync follower as `leader`.
   virtual env::Task<StatusOr<std::string>> ReadFromLeader(NodeId leader,
                                                           [[maybe_unused]] LeaderEpoch leader_epoch,
                                                           TopicIdPartition partition, Offset offset) {
     return Read(leader, partition, offset, kNoLeaderEpoch);
   }
-  // Returns the state of the log from which the last successful read has taken its batches.
+  // Returns the compaction state that the peer has sent with the batches of the last successful read.
   virtual storage::CompactionState last_compaction() const { return {}; }
 };
 

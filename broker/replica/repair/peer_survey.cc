@@ -5,8 +5,8 @@
 namespace dohle::replica {
 namespace {
 
-// Removes the first batch of another epoch and all later ones. Only an uncommitted batch with the leader's
-// epoch for its offset is known to be the leader's batch.
+// Cuts `batches` off before the first batch whose leader epoch is not `epoch`. An uncommitted batch from a
+// peer is known to equal the leader's batch only if both have the same epoch at that offset.
 void KeepBatchesOf(LeaderEpoch epoch, std::string& batches) {
   kafka::BatchCursor cursor(batches);
   size_t size = 0;
@@ -21,7 +21,9 @@ void KeepBatchesOf(LeaderEpoch epoch, std::string& batches) {
 env::Task<StatusOr<std::string>> PeerSurvey::Read(NodeId peer, Offset offset) {
   StatusOr<std::string> committed = co_await reader_.Read(peer, partition_, offset, kNoLeaderEpoch);
   if (!absl::IsNotFound(committed.status())) co_return committed;
-  // A fetch at the log end succeeds, so only the next offset shows that the log ends here.
+  // An empty response can mean that the peer's log ends at `offset`, or that its records there are
+  // uncommitted. A fetch of the next offset distinguishes the two, because it is out of range only in the
+  // first case.
   const StatusOr<std::string> next = co_await reader_.Read(peer, partition_, offset + 1, kNoLeaderEpoch);
   if (absl::IsOutOfRange(next.status()) || absl::IsUnavailable(next.status())) co_return next.status();
   const LeaderEpoch epoch = epochs_.EpochFor(offset);
@@ -40,9 +42,11 @@ env::Task<StatusOr<Offset>> PeerSurvey::FindFirstCopy(std::vector<NodeId> peers,
     for (const NodeId peer : peers) {
       StatusOr<std::string> batches = co_await Read(peer, from);
       if (absl::IsDataLoss(batches.status())) {
-        // This read skips a lost segment, which saves a request for each of its offsets.
+        // The peer's copy is damaged too. A read with a leader epoch skips a lost segment, and so finds the
+        // peer's next batch without a request for each lost offset.
         LeaderEpoch epoch = epochs_.EpochFor(from);
-        // The epochs of the first segment may have been lost with it.
+        // If the leader has lost its first segment, it may not know the epoch of `from`. It then uses its
+        // oldest known epoch.
         if (epoch == kNoLeaderEpoch && !epochs_.entries().empty()) epoch = epochs_.entries().front().epoch;
         StatusOr<std::string> behind = co_await reader_.Read(peer, partition_, from, epoch);
         // In this case, the peer has lost all records up to its log end.
@@ -54,7 +58,8 @@ env::Task<StatusOr<Offset>> PeerSurvey::FindFirstCopy(std::vector<NodeId> peers,
         co_return UnavailableError("{}", Message(batches.status()));
       const std::optional<kafka::RecordBatchView> first =
           batches.ok() ? kafka::BatchCursor(*batches).Next() : std::nullopt;
-      // The damage of the peer may end at any later offset.
+      // If the peer has returned no intact batch, its damage may end at any later offset, so the search
+      // continues with the next one.
       const Offset copy = first && first->CrcMatches() ? first->base_offset() : from + 1;
       if (copy <= from) co_return from;
       next = std::min(next, copy);

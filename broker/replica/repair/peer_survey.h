@@ -19,9 +19,10 @@ class PeerSurvey {
   PeerSurvey(PeerReader& reader, TopicIdPartition partition, storage::LeaderEpochCache epochs)
       : reader_(reader), partition_(partition), epochs_(std::move(epochs)) {}
 
-  // Does the same as PeerReader::Read(), but also finds a copy above the peer's high watermark, which cannot
-  // advance while the damage blocks replication. Returns kOutOfRange if the peer's log does not reach the
-  // offset, and kNotFound if it holds something there that it does not reveal.
+  // Works like PeerReader::Read(), but also finds a copy above the peer's high watermark. That matters
+  // because the high watermark cannot advance while the damage blocks replication. Returns kOutOfRange if the
+  // peer's log does not reach `offset`. Returns kNotFound if the log reaches the offset but the peer returns
+  // no usable batch for it.
   env::Task<StatusOr<std::string>> Read(NodeId peer, Offset offset);
 
   // Returns the first offset in [from, end) of which one of `peers` has an intact copy, or `end` if there is

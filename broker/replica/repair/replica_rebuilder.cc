@@ -11,12 +11,14 @@ namespace {
 
 constexpr uint64_t kRebuildStepBytes = 1 << 20;
 constexpr Backoff kRebuildBackoff{absl::Milliseconds(200), absl::Seconds(8)};
-// A leader verifies its batches if a reader requests them repeatedly (see DamageTracker::RecordFetch()).
+// If the source returns a damaged batch, the read is repeated. Repeated fetches of one offset make the source
+// verify its batches (see DamageTracker::RecordFetch()).
 constexpr int kMaxRebuildReads = 3;
 constexpr absl::Duration kRebuildReadInterval = absl::Milliseconds(250);
 constexpr absl::Duration kRebuildHandoverPollInterval = absl::Milliseconds(25);
 constexpr int kMaxRebuildHandoverPolls = 40;
-// The high watermark of a follower can lag, so one failure does not show that it is no source.
+// A leader tries each in-sync follower this often before it concludes that it has no source. A single attempt
+// can fail merely because the follower's high watermark lags.
 constexpr size_t kRebuildAttemptsPerFollower = 3;
 
 Status RebuildStopped() { return MakeStatus(StatusCode::kCancelled, "the broker is stopping"); }
@@ -63,7 +65,8 @@ env::Task<void> ReplicaRebuilder::RebuildInTurn(std::vector<std::shared_ptr<Part
     const Status rebuilt = co_await Rebuild(*partition, progress);
     progress.running = false;
     if (rebuilt.ok() || absl::IsCancelled(rebuilt)) continue;
-    // A leader tries another follower next time.
+    // The pass starts again if it has become invalid. A leader always starts again, so that its next attempt
+    // uses another follower.
     if (absl::IsAborted(rebuilt) || partition->has_followers()) progress.pass.reset();
     progress.retry_at = env_.clock.Now() + kRebuildBackoff.Delay(progress.failures++);
     log::LimitedWarning("replica", "The rebuild of {} will be retried: {}", ToString(partition->name()),
@@ -79,7 +82,8 @@ env::Task<Status> ReplicaRebuilder::Rebuild(Partition& partition, Progress& prog
   if (!progress.pass) co_return OkStatus();
   Pass& pass = *progress.pass;
   if (!pass.checkpointed) {
-    // The next start must not mistake the new gaps for lost records.
+    // The rebuild creates gaps in the log. The log is flushed and checkpointed first, so that the broker does
+    // not mistake those gaps for lost records after a restart.
     DOHLE_CO_RETURN_IF_ERROR(co_await partition.flusher().Flush(env_.clock.WallTimeMs()));
     DOHLE_CO_RETURN_IF_ERROR(co_await write_checkpoints_(partition.directory_id()));
     pass.checkpointed = true;
@@ -129,12 +133,14 @@ StatusOr<NodeId> ReplicaRebuilder::PlanAsLeader(Partition& partition, Progress& 
   storage::Log& log = partition.local_log().log();
   if (role.deposed()) return kNoNode;
   if (progress.replayed_in != role.leadership().leader_epoch) {
-    // The transaction indexes of an interrupted pass still describe the old segments.
+    // An interrupted rebuild leaves transaction indexes that still describe the old segments. A new leader
+    // derives them and its producer state again.
     DOHLE_RETURN_IF_ERROR(log.RebuildProducers(env_.clock.WallTimeMs()));
     progress.replayed_in = role.leadership().leader_epoch;
     progress.failures = 0;
   }
-  // Retention has removed the doubtful records, so the pass is empty.
+  // If retention has deleted all records that needed the rebuild, no source is needed. Returning this
+  // broker's own id leads to a pass that replaces no segment.
   if (!log.compaction().Withholds(log.local_start_offset())) return role.node_id();
   std::vector<NodeId> followers = role.leadership().in_sync_replicas;
   std::erase(followers, role.node_id());
@@ -213,10 +219,12 @@ env::Task<Status> ReplicaRebuilder::ReplaceSegment(Partition& partition, Pass& p
     if (status.ok()) co_await writer.Pace(copy->output());
   }
   auto install = [&](const ReplicaAccess& replica) -> Status {
-    // The partition must see a device failure, so that it takes the log directory offline.
+    // The error of the copy is returned through Inspect(), so that the partition takes the log directory
+    // offline after a device failure.
     DOHLE_RETURN_IF_ERROR(status);
     DOHLE_RETURN_IF_ERROR(CheckUnchanged(partition, pass));
-    // The segment has an offset at or above the log start offset, which only the peer could provide.
+    // The segment has at least one offset at or above the log start offset, so the copy has read from the
+    // peer, which has set `pass.source`.
     DOHLE_CHECK(pass.source.has_value());
     storage::CompactionState state = replica.log.compaction();
     DOHLE_CHECK(state.needs_rebuild);
@@ -240,7 +248,8 @@ env::Task<Status> ReplicaRebuilder::Download(Partition& partition, Pass& pass, P
                                              storage::SegmentRepair& copy) {
   const TopicIdPartition key{partition.topic_id(), partition.name().partition};
   const Offset offset = *copy.needed_offset();
-  // This pauses the compaction of this replica for as long as the pass advances.
+  // Each time that the rebuild reaches a new offset, it extends the hold on the tombstones. This replica is
+  // therefore not compacted for as long as the rebuild makes progress.
   if (offset > pass.reached) partition.HoldTombstones();
   pass.reached = std::max(pass.reached, offset);
   for (int reads = 0; reads < kMaxRebuildReads; ++reads) {

@@ -4,11 +4,14 @@
 // A follower replaces its segments one after the other with the batches that its leader has for the same
 // offsets, and then derives its producer state again. All batches must come from one version of the leader's
 // log, so the rebuild starts again if the leader changes or removes a tombstone. The leader postpones such
-// removals during a rebuild. A leader tries once to hand over the leadership. If it still leads, an in-sync follower
-// takes the leader's part in its rebuild.
+// removals during a rebuild.
 //
-// A replica that needs a rebuild is never a source. If no other one exists, nothing separates the deleted records from the
-// live ones, and the leader withholds both until unclean.leader.election.enable lets it keep its log.
+// If the replica that needs a rebuild is the leader, it first tries once to hand over the leadership. If it
+// still leads afterwards, it copies the batches from an in-sync follower.
+//
+// A replica that needs a rebuild never serves as the source of another rebuild. If the partition has no other
+// source, the leader cannot distinguish deleted records from live ones. It then serves none of the affected
+// offsets, unless unclean.leader.election.enable allows it to keep its log as it is.
 //
 // A rebuild never truncates the log, and needs free space for one segment. Each old segment stays until its
 // replacement is verified and synced, so a damaged leader can still be repaired from it. After an interruption,
@@ -48,8 +51,9 @@ class ReplicaRebuilder {
         make_reader_(std::move(make_reader)),
         write_checkpoints_(std::move(write_checkpoints)) {}
 
-  // Continues each rebuild in the background until it is complete or fails. A later call retries a failed one after a
-  // backoff. Readers wait for the replicas in the ISR, so those start at once. The others are rebuilt one at a time.
+  // Starts or resumes the rebuild of each replica that needs one. A rebuild runs in the background until it
+  // is complete or fails, and a later call retries a failed one after a backoff. The replicas in the ISR all
+  // start at once, because readers may be waiting for them. The other replicas are rebuilt one at a time.
   env::Task<void> StartRebuilds();
   // Waits until no rebuild is in progress. The object may then be destroyed.
   env::Task<void> WaitUntilIdle() { return tasks_.WaitUntilIdle(); }
@@ -65,7 +69,8 @@ class ReplicaRebuilder {
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
     Offset next{0};  // The segments below this offset have been replaced.
     Offset end{0};
-    // These three fields reveal a move, a truncation or a repair, and the removal of a tombstone or marker.
+    // The state of the local log that the pass expects. The pass starts again if one of these three fields no
+    // longer matches, because the log was moved, truncated or repaired, or has lost a tombstone or marker.
     DirectoryId directory;
     uint64_t log_generation = 0;
     int64_t compaction_generation = 0;
@@ -79,21 +84,28 @@ class ReplicaRebuilder {
     LeaderEpoch seen_epoch = kNoLeaderEpoch;  // A new leader epoch ends the backoff.
     int failures = 0;
     env::MonotonicTime retry_at;
-    LeaderEpoch replayed_in = kNoLeaderEpoch;  // The last epoch in which this replica was prepared to lead.
-    bool handed_over = false;                  // A second handover could move the leadership back and forth.
+    // The last leader epoch in which this replica has rebuilt its producer state as the leader.
+    LeaderEpoch replayed_in = kNoLeaderEpoch;
+    // True once this replica has tried to hand over its leadership. A second attempt could move the
+    // leadership back and forth.
+    bool handed_over = false;
   };
 
-  // `is_queue` is true for the replicas outside the ISR.
+  // Rebuilds `partitions` one after the other. `is_queue` is true if they are the replicas outside the ISR,
+  // for which only one call runs at a time.
   env::Task<void> RebuildInTurn(std::vector<std::shared_ptr<Partition>> partitions, bool is_queue,
                                 env::RunningTasks::Hold);
   env::Task<Status> Rebuild(Partition& partition, Progress& progress);
-  // Begins a pass unless the current one can continue. It begins none if there is no leader or nothing to rebuild.
+  // Sets `progress.pass` to a new pass over the segments, unless the current pass can continue. Leaves it
+  // empty if the partition has no leader, or if this leader does not rebuild its log.
   Status Plan(Partition& partition, Progress& progress);
-  // Returns the in-sync follower from which a leader tries to rebuild, or kNoNode if it has decided to keep its log.
+  // Chooses the source for a replica that needs a rebuild while it leads. Returns an in-sync follower, or
+  // this broker if no affected records remain. Returns kNoNode if the leader keeps its log without a rebuild,
+  // or has been deposed.
   StatusOr<NodeId> PlanAsLeader(Partition& partition, Progress& progress);
   env::Task<void> HandOver(Partition& partition, Progress& progress);
   env::Task<Status> ReplaceSegment(Partition& partition, Pass& pass, PeerReader& reader);
-  // Offers the peer's batches at the offset that `copy` needs.
+  // Fetches the peer's batches at the offset that `copy` needs next, and passes them to `copy`.
   env::Task<Status> Download(Partition& partition, Pass& pass, PeerReader& reader,
                              storage::SegmentRepair& copy);
   // Returns kAborted if `pass` must start again. These methods run in the lane, and Finish() blocks.

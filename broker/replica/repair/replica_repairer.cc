@@ -17,7 +17,8 @@ using storage::Damage;
 using Failure = DamageTracker::Failure;
 
 constexpr uint64_t kCopyStepBytes = 1 << 20;
-// Producers have to retry while the leader waits for its followers and for the controller.
+// A damaged leader waits for at most a second for the handover of its leadership, because it rejects the
+// producers' appends in the meantime.
 constexpr absl::Duration kHandoverPollInterval = absl::Milliseconds(25);
 constexpr int kMaxHandoverPolls = 40;
 
@@ -36,15 +37,17 @@ std::optional<kafka::RecordBatchView> FirstIntactBatch(std::string_view batches)
   return *batch;
 }
 
-// Returns true if a peer has responded to a request for `offset` with a later batch. The range of a corrupt
-// batch includes the gap before it, so a batch that ends with this range is the wanted one.
+// Returns true if `batch`, which a peer has returned for `offset`, shows that the peer has a gap there. There
+// is one exception. The range of a corrupt batch includes any gap before that batch, so a later batch that
+// ends exactly with the damaged range is the one that the repair needs.
 bool SkipsOffset(const kafka::RecordBatchView& batch, Offset offset, const Damage& damage) {
   const bool is_damaged_batch = damage.kind == Damage::Kind::kUnreadable && offset == damage.first_offset &&
                                 batch.next_offset() == damage.end_offset;
   return batch.base_offset() > offset && !is_damaged_batch;
 }
 
-// Returns true if the damage stops readers, which skip a mere gap. Lost records can follow a torn batch.
+// Returns true if the damage makes reads fail. Readers normally skip missing offsets, but the missing range
+// can follow a torn batch, so a read is tried in that case.
 bool IsCorrupt(storage::Log& log, const Damage& damage) {
   if (damage.kind != Damage::Kind::kMissing) return true;
   const Status read =
@@ -54,14 +57,16 @@ bool IsCorrupt(storage::Log& log, const Damage& damage) {
 
 // Returns true if the damage is a gap that compaction cannot explain, because a segment or its end has disappeared.
 bool IsLostSegment(const storage::Log& log, const Damage& damage) {
-  // The lost files may have described remote records, and the archive must not be truncated to match a guess.
+  // If a tiered log no longer knows where it starts, the gap does not count as a lost segment. The lost files
+  // may have described records in the object store, and those must not be truncated on the basis of a guess.
   if (damage.kind != Damage::Kind::kMissing || (log.tiered() && !StartIsCertain(log))) return false;
   const storage::Segment& segment = log.segments().at(log.segments().IndexOf(damage.first_offset));
   if (segment.lost_from()) return damage.first_offset >= *segment.lost_from();
   return segment.size() > 0 && !log.file_system().Exists(segment.place().Path(storage::kLogSuffix));
 }
 
-// `set_aside` is the directory with the corrupt bytes of the offsets. It is empty if they have no bytes.
+// Returns the loss report for the offsets [first, end). `set_aside` is the directory that holds their corrupt
+// bytes, and is empty if the records are simply missing.
 kafka::Loss LossOfOffsets(const Partition& partition, Offset first, Offset end, std::string set_aside = {}) {
   return {.topic = partition.name().topic,
           .topic_id = partition.topic_id(),
@@ -77,12 +82,14 @@ bool MayBeUploaded(storage::Log& log, Offset offset) {
   if (log.archive_is_known() && log.tier().listener != nullptr &&
       log.tier().listener->MayHaveUploaded(offset))
     return true;
-  // A topic that uploads nothing at present may have done so before.
+  // Until the content of the archive is known, any offset of a tiered topic may be in it. That holds even if
+  // uploads are disabled now, because the topic may have uploaded segments earlier.
   return log.archive_is_known() ? offset < log.archived_end() : log.config().remote_storage_enable;
 }
 
-// Returns the first offset of the lost segment in `damage` that the installed `repair` has not brought back, or nothing.
-// A repair accepts a gap that all replicas have, although only compaction is a harmless cause for it.
+// Checks whether the installed `repair` has restored the lost segment in `damage`. Returns the first offset
+// that is still missing, or nothing. The check is needed because a repair succeeds if all replicas have the
+// same gap, although such a gap is a data loss unless the topic is compacted.
 std::optional<Offset> FirstUnrepairedOffset(const Damage& damage, const storage::SegmentRepair& repair,
                                             const ReplicaAccess& replica) {
   const storage::LoadFindings* findings = replica.log.load_findings();
@@ -135,15 +142,18 @@ struct ReplicaRepairer::Attempt {
   bool may_use_backup = false;
   bool needs_backup = false;
   bool used_backup = false;
-  Offset first_hole_end{0};  // The end of the hole at the start of the log, if the backup was asked for it.
-  // The chunks are unusable from the start of the current hole up to this offset.
+  // If a gap at the start of the log is being filled from the backup, this is the end of that gap.
+  Offset first_hole_end{0};
+  // The uploaded copies in tiered storage are unusable from the offset that the repair needs next up to this
+  // offset.
   Offset lost_uploads_end{0};
   Offset backup_removed_end{0};
 
-  // Returns true if this attempt may be what decides whether records are lost.
+  // Returns true if records may be lost permanently unless this attempt succeeds.
   bool may_be_lost() const { return damage->kind == Damage::Kind::kMissing || survey.has_value(); }
 
-  // Returns the state that replaces `own` when the complete repair is installed.
+  // Returns the compaction state that the log must have once the repair is installed. `own` is its current
+  // state.
   storage::CompactionState StateAfter(storage::CompactionState own) const {
     if (!repair->mixes_versions()) return own;
     if (used_backup && gaps_expected) {
@@ -153,14 +163,17 @@ struct ReplicaRepairer::Attempt {
     }
     return used_peer ? storage::StateForRepair(own, peers_removed_end, repair->base_offset()) : own;
   }
-  // Returns the batches of `part` that may fill the current hole, whatever its content was.
+  // Returns the batches of `part` that can fill the damaged range without bringing back a deleted or aborted
+  // record, no matter what the range contained before.
   std::string_view ConsistentBatches(const BackedUpBatches& part) {
     if (!gaps_expected) return part.batches;
     const Offset from = *repair->needed_offset();
     const Offset end = repair->needed_end();
-    // The backup may have a record whose tombstone or marker this log has removed behind the hole.
+    // If this log has removed tombstones or markers after the damaged range, no batch is safe. The backup may
+    // still have a record that one of them deleted or aborted.
     if (compaction.removed_end > std::min(end, part.end)) return {};
-    // It may also lack the tombstone or marker of a record that this log has before the hole.
+    // If the backup is compacted, it may lack the tombstone or marker for a record that this log has before
+    // the damaged range. Compacted batches are therefore used only if the range is at the start of the log.
     const std::string_view uncompacted = UncompactedPrefix(part.batches, from);
     if (from <= local_start) first_hole_end = end;
     if (end != first_hole_end || uncompacted.size() == part.batches.size()) return uncompacted;
@@ -251,7 +264,8 @@ env::Task<void> ReplicaRepairer::RunRequestedVerification(Partition& partition) 
   auto finish = [&](const ReplicaAccess& replica) {
     if (resume_at) {
       replica.damage.RequestVerification(*verification);
-      // Only the last slice can show that a failed read has no explanation.
+      // The verification continues in a later slice. Only the last slice may conclude that no damage explains
+      // a failed read.
       verification->read_failed = false;
     }
     replica.damage.FinishVerification(*verification, started_ms, NowMs());
@@ -273,7 +287,8 @@ void ReplicaRepairer::ReportDamage(const Partition& partition, const ReplicaAcce
   if (saved.ok()) return;
   log::LimitedWarning("replica", "The update of the damage checkpoint of {} will be retried: {}",
                       ToString(partition.name()), Message(saved));
-  // The tracker treats a checkpoint of unknown content as outdated, as it does after a restart.
+  // The write has failed, so the content of the checkpoint file is unknown. Load() makes the tracker treat
+  // the file as outdated, as after a restart, so that the write is repeated.
   storage::LoadFindings findings;
   findings.has_damage_checkpoint = true;
   replica.damage.Load(findings);
@@ -295,8 +310,9 @@ env::Task<bool> ReplicaRepairer::RepairNext(Partition& partition, bool may_use_b
                            (DOHLE_RULE(give_up_corrupt_batches) && IsCorrupt(replica.log, *attempt.damage)));
     if (attempt.may_give_up && attempt.damage->kind == Damage::Kind::kMissing)
       replica.damage.MarkLost(*attempt.damage);
-    // A recall must not drop a damaged segment, because the archive can be deleted at any moment. The leader copies
-    // the uploaded records instead.
+    // A damaged segment that was uploaded is normally dropped and served from the object store. That is not
+    // possible while the topic is being recalled to the local disks, because its objects can be deleted at
+    // any moment. The leader then repairs the segment with the uploaded records instead.
     const bool recalls = backup_ != nullptr && replica.log.config().remote_storage_enable &&
                          replica.log.config().dohle_remote_log_recall;
     attempt.has_backup = recalls || (backup_ != nullptr && !backup_only_for_recalls_);
@@ -316,7 +332,9 @@ env::Task<bool> ReplicaRepairer::RepairNext(Partition& partition, bool may_use_b
   if (result.ok()) result = co_await RecordLostRanges(attempt);
   // Installing an incomplete copy would lose the rest of the segment.
   DOHLE_CHECK(!result.ok() || attempt.repair->done());
-  // Until its rebuild, this replica may serve deleted records. Only a leader may give up batches, however.
+  // If the repaired log will need a rebuild, a leader first hands over its leadership, because the log may
+  // contain deleted records until then. It keeps the leadership if the repair gives up batches, which only a
+  // leader may do.
   if (result.ok() && attempt.repair->given_up().empty() &&
       attempt.StateAfter(attempt.compaction).needs_rebuild)
     co_await HandOverLeadership(attempt, Offset(INT64_MAX));
@@ -330,7 +348,8 @@ env::Task<bool> ReplicaRepairer::RepairNext(Partition& partition, bool may_use_b
     return installed;
   };
   const Status recorded = co_await partition.Inspect(record);
-  // A repair cancels the verifications that failed reads have requested.
+  // A successful repair cancels the verifications that failed reads have requested, so their progress is
+  // discarded too.
   if (recorded.ok()) resume_offsets_.erase(&partition);
   // The destructor removes the files of a copy that was not installed.
   co_await OnIoThread(env_.blocking_pool, [&attempt] { attempt.repair.reset(); });
@@ -364,7 +383,9 @@ Status ReplicaRepairer::GiveUpBatches(Attempt& attempt, const ReplicaAccess& rep
         directories[i].empty() ? "" : " The damaged bytes were moved to " + directories[i] + ".");
     ReportLoss(attempt.partition, ranges[i].first_offset, ranges[i].end_offset, directories[i]);
   }
-  // The followers are about to copy the empty batches, which must not acknowledge the lost records.
+  // If uncommitted records were given up, the waiting Produce requests must fail. The followers are about to
+  // copy the empty batches that replace those records, and the advancing high watermark would acknowledge
+  // them.
   if (!ranges.empty() && ranges.back().end_offset > replica.high_watermark)
     attempt.partition.role().FailAllWaiters(attempt.notifications);
   return OkStatus();
@@ -405,7 +426,8 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
   if (attempt.leadership.replicas.size() <= 1 && (!attempt.may_give_up || failure == Failure::kFailed))
     failure = Failure::kImpossible;
   if (replica.damage.RecordFailure(damage, failure, NowMs())) {
-    // After any other error, another replica has the records, and only this disk has refused them.
+    // The repair is abandoned, but records are lost only if no replica has a copy. Any other error means that
+    // another replica has the records, and that only the local disk has refused them.
     const bool no_copy =
         failure == Failure::kImpossible || (absl::IsDataLoss(result) && !env::IsDeviceFailure(result));
     if (no_copy && damage.kind == Damage::Kind::kMissing)
@@ -432,7 +454,8 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
     co_await HandOverLeadership(attempt, Offset(INT64_MAX));
   } else if (!probed.ok() && damage.kind == Damage::Kind::kUnreadable &&
              damage.first_offset >= attempt.high_watermark) {
-    // The followers can never copy this uncommitted batch. Under a new leader, this replica truncates it.
+    // No peer has the unreadable batch, and it is not committed. The followers can never copy it, so the
+    // leader hands over its leadership. This replica then truncates the batch as a follower.
     co_await HandOverLeadership(attempt, damage.first_offset);
   }
   if (!probed.ok()) {
@@ -448,7 +471,8 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
   }
 
   auto start = [&](const ReplicaAccess& replica) -> Status {
-    // The attempts continue while space is lacking, so only records that may be lost justify using the whole reserve.
+    // The copy of the segment normally has to fit without using up the disk's reserve, and the repair is
+    // retried until it does. Only a repair whose records could otherwise be lost may use the whole reserve.
     if (!attempt.may_be_lost()) {
       const storage::SegmentList& segments = replica.log.segments();
       const uint64_t bytes = segments.at(segments.IndexOf(damage.first_offset)).size();
@@ -484,8 +508,8 @@ env::Task<StatusOr<Offset>> ReplicaRepairer::FindEndOfLoss(Attempt& attempt, Off
         co_await attempt.survey->FindFirstCopy(PeersOf(attempt.leadership, node_id_), from, end, stopped);
     if (!copy.ok() || *copy > from) co_return copy;
   }
-  // The repair is not abandoned, because the leader will give up the batch, and this replica may become the
-  // leader.
+  // This replica cannot give up the batch now, but the error is retriable, so that the repair is not
+  // abandoned. The leader will give up the batch, or this replica may become the leader.
   co_return UnavailableError("{}", Message(failure));
 }
 
@@ -508,7 +532,8 @@ env::Task<Status> ReplicaRepairer::FillHole(Attempt& attempt) {
 }
 
 env::Task<StatusOr<Offset>> ReplicaRepairer::FetchFromBackup(Attempt& attempt, Offset from, Offset end) {
-  // The backup can have many batches in the gap before the original of a corrupt batch.
+  // The loop may need several reads. In a compacted log, the backup can have many older batches in the gap
+  // that precedes the intact copy of the corrupt batch.
   for (Offset next = from; next < end;) {
     const StatusOr<BackedUpBatches> read = co_await ReadBackup(attempt, next, end);
     if (!read.ok()) co_return read.status();
@@ -539,8 +564,10 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
   std::map<Offset, std::string> gaps;  // Responses that start after `offset`, by their first offset.
   bool in_sync_peer_responded = false;
   bool peer_may_have_records = false;
-  // A leader knows that the offset is committed, and its followers have no other source for the batch.
-  // If they have a part of a lost range, the repair is completed after they have skipped the rest.
+  // If a peer lacks the batch, it may normally receive it later, so the repair is retried. That does not
+  // apply to a committed offset on the leader, because the followers can get the batch only from this broker.
+  // The exception is a lost range of which the followers have already provided a part. That repair can
+  // complete after they have skipped the rest.
   const bool partly_restored = attempt.damage->kind == Damage::Kind::kMissing && attempt.repair != nullptr &&
                                attempt.repair->changed();
   const bool absence_is_final =
@@ -558,8 +585,9 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
     const bool absent = absl::IsNotFound(batches.status()) || absl::IsOutOfRange(batches.status());
     if (unavailable || (absent && !absence_is_final))
       failure = UnavailableError("{}", Message(batches.status()));
-    // A peer hides the records above its high watermark, which may merely lag behind. After a crash, that is
-    // also true of a peer outside the ISR that holds the only copy of a lost range.
+    // A peer that returns nothing may still have the records, because it serves only those below its high
+    // watermark, which may lag. That is assumed for an in-sync peer. If records are missing, it is also
+    // assumed for a peer outside the ISR, which may hold the only copy after a crash.
     const bool hidden = absent && (in_sync || attempt.damage->kind == Damage::Kind::kMissing);
     peer_may_have_records = peer_may_have_records || unavailable || hidden;
     if (!batches.ok()) continue;
@@ -580,8 +608,9 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
       co_return accepted.status();
     }
   }
-  // A peer may lack the records because it is damaged itself, so a gap is accepted only as a last resort.
-  // Even a replica outside the ISR may hold the only copy.
+  // No peer has returned the batch, but some may have a gap at its offset. Such a gap is accepted only as a
+  // last resort, because the peer may be damaged itself. An in-sync peer must have the gap, and no peer may
+  // still have the records, not even one outside the ISR.
   if (gaps.empty() || !in_sync_peer_responded) co_return failure;
   if (peer_may_have_records) co_return UnavailableError("{}", Message(failure));
   const StatusOr<bool> accepted = co_await Offer(attempt, gaps.begin()->second);

@@ -3,21 +3,22 @@
 // For each partition whose DamageTracker has work, the repairer does the following:
 //
 // 1. It verifies a suspicious range, and stores the known damage in the damage checkpoint.
-// 2. It asks the other replicas for the damaged batch. If none has it, this broker leads, and the batch is
-//    unreadable and not committed, it hands over the leadership.
-// 3. If this broker leads and an in-sync replica has the batch, it hands over the leadership.
-// 4. It replaces the segment with a repaired copy (storage::SegmentRepair). If no replica can have an intact copy of
-//    corrupt or lost batches (PeerSurvey), a leader takes them from the backup, or else gives them up. In any other
-//    case, a batch that cannot be fetched ends the attempt.
+// 2. It asks the other replicas for the damaged batch.
+// 3. If this broker leads, it hands over the leadership in two cases. Either an in-sync replica has the
+//    batch, or no replica has it and it is unreadable and not committed.
+// 4. It replaces the segment with a repaired copy (storage::SegmentRepair). If no replica can have an intact
+//    copy of corrupt or lost batches (PeerSurvey), a leader takes them from the backup, or else gives them
+//    up. In any other case, a batch that cannot be fetched ends the attempt.
 //
 // A repair never truncates the log, and it keeps every intact local batch. Other replicas return only batches
 // below their high watermark. Such a batch is committed, so every replica that has its offsets has the same
 // records there, except for those that compaction has removed. A repair is therefore safe for a replica in
 // any role, and for replicas that are damaged in different places.
 //
-// The replicas may have compacted differently. If one of them has removed tombstones or transaction markers, the
-// repair leaves the result to ReplicaRebuilder. The backup is no source for a rebuild, so a repair takes only those
-// of its batches that cannot bring back a deleted or aborted record.
+// The replicas of a compacted topic may have removed different records. If one of them has removed tombstones
+// or transaction markers, a repair could bring back deleted or aborted records, so ReplicaRebuilder rebuilds
+// the log afterwards. A rebuild cannot use the backup. A repair therefore takes from the backup only those
+// batches that cannot bring back such a record.
 #pragma once
 
 #include <atomic>
@@ -52,15 +53,16 @@ class ReplicaRepairer {
   ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionRegistry& partitions,
                   PeerReaderFactory make_reader, uint64_t slice_bytes = kDefaultSliceBytes);
 
-  // Sets the receivers of the records that no replica has. It must be called before RepairAll(). `recorder` may be
-  // null, and otherwise requires that RepairAll() runs on the first executor.
+  // Sets where the repairer reports a data loss when no replica has the damaged records. Call it before
+  // RepairAll(). `recorder` may be null. If it is not, RepairAll() must run on the first executor.
   void SetLossSink(kafka::LossSink sink, LossRecorder* recorder = nullptr) {
     report_loss_ = std::move(sink);
     recorder_ = recorder;
   }
 
-  // It must be called before RepairAll(), which must then run on the executor that `backup` requires.
-  // With `only_for_recalls`, the cluster has no backup, and only the topics that are being recalled use the source.
+  // Sets the source of the batches that no replica has. Call it before RepairAll(), which must then run on
+  // the executor that `backup` requires. Pass true for `only_for_recalls` if the cluster has no backup. The
+  // source is then used only for tiered topics that are being copied back to the brokers' disks.
   void SetBackup(BackupSource backup, bool only_for_recalls = false) {
     backup_ = std::move(backup);
     backup_only_for_recalls_ = only_for_recalls;
@@ -69,11 +71,11 @@ class ReplicaRepairer {
   // Performs at most one slice of a verification and one repair for each partition that needs them. Failures
   // are logged and recorded in the partition's DamageTracker, which decides when to try again.
   env::Task<void> RepairAll();
-  // Performs the repairs that RepairAll() has left, because they need the backup. A bucket that hangs therefore
-  // delays no other partition's repair from its peers.
+  // Performs the repairs that RepairAll() has skipped because they need the backup. They run separately, so
+  // that a hanging object store does not delay the repairs that need only other replicas.
   env::Task<void> RepairFromBackup();
 
-  // Makes the current calls of these two methods and all later ones return soon.
+  // Makes the current and all later calls of RepairAll() and RepairFromBackup() return soon.
   void Stop() { throttle_.Stop(); }
 
   // These return the number of damaged ranges that were found, and the number of repairs that changed a
@@ -88,27 +90,32 @@ class ReplicaRepairer {
 
   env::Task<void> RunRequestedVerification(Partition& partition);
   void ReportDamage(const Partition& partition, const ReplicaAccess& replica);
-  // Returns true if it has left the repair undone, because it needs the backup and `may_use_backup` is false.
+  // Attempts the next repair of `partition` that is due. Returns true if the repair was skipped because it
+  // needs the backup and `may_use_backup` is false.
   env::Task<bool> RepairNext(Partition& partition, bool may_use_backup);
   env::Task<StatusOr<BackedUpBatches>> ReadBackup(Attempt& attempt, Offset from, Offset until);
   void RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica);
   void ReportLoss(const Partition& partition, Offset first, Offset end, std::string set_aside = {}) const;
   env::Task<Status> Repair(Attempt& attempt);
-  // Returns the end of the offsets in [from, end) that may be given up, which is above `from`. If there are
-  // none, it returns `failure`, which is the result of FetchFromPeers(), or a more specific error.
+  // Determines which offsets in [from, end) may be given up after FetchFromPeers() has failed with `failure`.
+  // Returns the end of those offsets, which is above `from`. If no offset may be given up, it returns
+  // `failure` or a more specific error.
   env::Task<StatusOr<Offset>> FindEndOfLoss(Attempt& attempt, Offset from, Offset end, Status failure);
-  // Fills the repair's current hole from the peers or the backup, or leaves out the offsets that none of them has.
+  // Provides the batches that the repair needs next, from other replicas or from the backup. If none of these
+  // has the batches, their offsets are given up where that is allowed.
   env::Task<Status> FillHole(Attempt& attempt);
   // Offers the backup's batches in [from, end) to the repair. Returns `from` if the repair has accepted any, and
   // otherwise the end of the offsets that must be given up.
   env::Task<StatusOr<Offset>> FetchFromBackup(Attempt& attempt, Offset from, Offset end);
-  // Durably reports the ranges that the repair has left out, as far as they have no bytes to set aside.
+  // Durably records the loss of the missing ranges that the repair has given up. Corrupt batches are not
+  // recorded here, because GiveUpBatches() sets their bytes aside.
   env::Task<Status> RecordLostRanges(const Attempt& attempt);
   // Sets aside and reports the batches that the repair has left out. It runs in the lane, just before the
   // repair is installed.
   Status GiveUpBatches(Attempt& attempt, const ReplicaAccess& replica);
   env::Task<Status> FetchFromPeers(Attempt& attempt, Offset offset);
-  // Returns true if the repair accepts `batches`, or if it has not started and the request was only a probe.
+  // Passes `batches` to the repair, and returns true if it accepts them. Also returns true if the repair has
+  // not started yet, because the caller is then only checking whether a peer has a copy.
   env::Task<StatusOr<bool>> Offer(Attempt& attempt, const std::string& batches);
   env::Task<void> HandOverLeadership(Attempt& attempt, Offset required_end);
   int64_t NowMs() const;
@@ -122,9 +129,11 @@ class ReplicaRepairer {
   LossRecorder* recorder_ = nullptr;
   BackupSource backup_;  // It may be null.
   bool backup_only_for_recalls_ = false;
-  // Holds the offsets at which unfinished verifications of whole logs continue. The keys are only compared.
+  // For each partition whose whole log is being verified in slices, the offset at which the next slice
+  // starts. The pointers are never dereferenced.
   std::map<const Partition*, Offset> resume_offsets_;
-  // RepairAll() leaves these partitions to RepairFromBackup(), which is working on the first one.
+  // The partitions whose repair needs the backup. RepairAll() skips them, and RepairFromBackup() processes
+  // them from the front.
   std::deque<std::shared_ptr<Partition>> need_backup_;
   IoThrottle throttle_;  // It has no limit and only carries the stop signal.
   std::atomic<uint64_t> damage_found_{0};
