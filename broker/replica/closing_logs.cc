@@ -76,7 +76,8 @@ env::Task<Status> CloseLogs(env::BlockingPool& pool, std::vector<ClosingLog>& lo
     });
   }
   for (const auto& worker : workers) co_await worker->WaitForever();
-  // A log that no worker has closed would be marked as cleanly shut down.
+  // The workers must have visited every log. A skipped log would keep its OK status and be marked as cleanly
+  // shut down.
   DOHLE_CHECK(work.next >= logs.size());
   co_await OnIoThread(pool, [&work] { work.SyncTogether(); });
   for (const ClosingLog& closing : logs) DOHLE_CO_RETURN_IF_ERROR(closing.closed);

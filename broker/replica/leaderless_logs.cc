@@ -8,12 +8,14 @@ void DescribeLog(const storage::Log& log, LeaderlessLogs::Description& descripti
   const Offset end = log.log_end_offset();
   description.log_start_offset = log.log_start_offset().value();
   description.log_end_offset = end.value();
-  // The latest epoch of a former leader may have no records, so the epoch of the last batch counts.
+  // The description uses the epoch of the last batch instead of the log's latest epoch, because a former
+  // leader may have started an epoch without writing any records.
   description.last_batch_epoch = log.EpochForOffset(end - 1).value();
   if (description.last_batch_epoch <= 0) return;
   const Offset epoch_start = log.EndOffsetForEpoch(LeaderEpoch(description.last_batch_epoch - 1)).end_offset;
   const int32_t previous_epoch = log.EpochForOffset(epoch_start - 1).value();
-  // No batch can have an epoch that has had no leader yet. The CRC does not cover that field, so it is damaged.
+  // The current epoch has no leader, so no batch can have that epoch or a later one. Such a value is damage,
+  // which the CRC does not detect in this field. The previous epoch is reported instead.
   if (description.last_batch_epoch >= description.current_leader_epoch) {
     description.last_batch_epoch = previous_epoch;
     return;

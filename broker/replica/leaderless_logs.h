@@ -24,12 +24,15 @@ class LeaderlessLogs {
   LeaderlessLogs(const PartitionRegistry& partitions, const UnloadableLogs& unloadable)
       : partitions_(partitions), unloadable_(unloadable) {}
 
-  // Describes the partitions in `changed` that have no leader, and forgets those that `image` shows as deleted or in
-  // a newer leader epoch. The partitions must already have their leadership from `image`, so that no fetch from an
-  // earlier leader can still change their logs. The caller must not be in a lane.
+  // Adds a description for each partition in `changed` that has no leader. Removes the descriptions of
+  // partitions that `image` shows as deleted or in a newer leader epoch.
+  //
+  // The caller must already have applied the leadership in `image` to the partitions, so that no fetch from
+  // an earlier leader can still change their logs. The caller must not be in a lane.
   env::Task<void> Update(const metadata::MetadataImage& image, const std::vector<AssignedPartition>& changed);
-  // Returns the descriptions, and never null. The pointer changes whenever they change. A replica in an offline log
-  // directory is left out, so that the controller waits for its disk.
+  // Returns the descriptions. The pointer is never null, and it changes whenever the descriptions change. A
+  // replica in an offline log directory has no description, so that the controller waits for that disk to
+  // return.
   Report Current() const { return current_.load(); }
 
  private:

@@ -7,11 +7,12 @@ namespace {
 
 using storage::LogCleaner;
 
-// Each step claims its disk space in advance, so it must be small compared with the reserve.
+// Each step of a compaction claims its disk space in advance, so a step must be small compared with the space
+// that the broker keeps in reserve.
 constexpr uint64_t kMaxCleaningStepBytes = 1 << 20;
 
-// Repeats `step` on an I/O thread until the cleaner has completed it, and waits for the disk and the throttle in
-// between.
+// Calls `step` on an I/O thread until the cleaner has completed its current phase. Between the calls, it
+// pauses as long as the disk and `throttle` require.
 env::Task<Status> RunThrottled(const LocalLog& local, const LogCleaner& cleaner, IoThrottle& throttle,
                                absl::FunctionRef<Status()> step) {
   PacedWriter writer(local.pacer());
@@ -35,14 +36,16 @@ Status CheckCompactable(Partition& partition) {
   DOHLE_RETURN_IF_ERROR(partition.local_log().CheckNotRestoring());
   if (partition.local_log().damage().HasRepairableDamage())
     return FailedPreconditionError("{} is being repaired", ToString(partition.name()));
-  // A rebuild that makes no progress must not let the log grow for ever.
+  // Compaction waits for a rebuild only while that rebuild makes progress, which it shows by holding the
+  // tombstones. A stuck rebuild would otherwise let the log grow for ever.
   if (partition.local_log().needs_rebuild() && ReaderHoldsTombstones(partition))
     return FailedPreconditionError("{} is being rebuilt", ToString(partition.name()));
   if (!partition.future_replica().active()) return OkStatus();
   return FailedPreconditionError("{} is being moved to another log directory", ToString(partition.name()));
 }
 
-// Records that a complete round has applied all tombstones to the records that the log had regained.
+// A repair or a rebuild can bring back records that compaction had removed, after which the whole log must be
+// compacted again. This function records that such a round has completed.
 Status EndRecompaction(storage::Log& log) {
   storage::CompactionState state = log.compaction();
   state.needs_recompaction = false;
@@ -80,8 +83,9 @@ env::Task<StatusOr<storage::CleaningResult>> CompactLog(Partition& partition, Of
   if (held) limits.extra_retention_ms = kMaxTombstoneHoldMs;
   std::unique_ptr<LogCleaner> round;
   auto plan = [&]() -> Status {
-    // Recovery treats a gap above the checkpointed recovery point as a lost tail. The log's own recovery
-    // point is higher after a later flush, and lower after a truncation.
+    // Compaction must stay below the checkpointed recovery point, because log recovery treats a gap above it
+    // as the end of the intact records. It must also stay below the log's current recovery point, which a
+    // truncation may have lowered.
     const Offset end = std::min(
         {local.high_watermark(), local.log().recovery_point(), checkpointed, local.compaction_limit()});
     DOHLE_ASSIGN_OR_RETURN(const auto cleanliness,
@@ -159,7 +163,8 @@ env::Task<std::shared_ptr<Partition>> LogCompactor::FindDirtiest() {
 // treats a gap above the checkpointed recovery point as a lost tail.
 env::Task<StatusOr<storage::CleaningResult>> LogCompactor::Clean(Partition& partition) {
   DOHLE_CO_RETURN_IF_ERROR(co_await partition.flusher().Flush(env_.clock.WallTimeMs()));
-  // The recovery point is read before the write, because a concurrent flush can raise it at any time.
+  // The recovery point is read before the checkpoint is written. A value that is read afterwards could be
+  // higher than the stored one, because a concurrent flush can raise it at any time.
   const std::vector<storage::PartitionCheckpoint> checkpoints = co_await partition.Checkpoints();
   const Offset checkpointed = checkpoints.empty() ? Offset(0) : checkpoints.front().recovery_point;
   Status written = co_await directories_.WriteCheckpoints(partition.directory_id());
@@ -184,7 +189,8 @@ env::Task<void> LogCompactor::CleanLogs() {
     std::shared_ptr<Partition> partition = co_await FindDirtiest();
     if (partition == nullptr) co_return;
     const uint32_t repair_count = partition->local_log().repair_count();
-    // After a crash, the segments that this round has replaced must not be mistaken for lost ones.
+    // The checkpoint records that a compaction is in progress. After a crash, the broker then does not
+    // mistake the replaced segments for lost ones.
     partition->local_log().set_compacting(true);
     auto cleaned = co_await Clean(*partition);
     partition->local_log().set_compacting(false);

@@ -10,14 +10,17 @@
 
 namespace dohle::replica {
 
-// Readers can keep a tombstone or a transaction marker for at most this long beyond delete.retention.ms (see
-// LocalLog::HoldTombstones()).
+// A reader of the whole log can ask compaction to keep tombstones and transaction markers (see
+// LocalLog::HoldTombstones()). They are then kept for at most this long beyond delete.retention.ms.
 inline constexpr int64_t kMaxTombstoneHoldMs = int64_t{7} * 24 * 3600 * 1000;
 
 // Runs one round of compaction on `partition`. The lane is free while records are read and written. `stop`
 // ends the round early, and `throttle` limits its disk traffic. `hash_key` should be random, and `now_ms` is
-// the time on the wall clock. Returns kFailedPrecondition while the replica is being repaired, rebuilt or
-// moved, and if a new reader needs the tombstones. The other errors are those of storage::LogCleaner.
+// the time on the wall clock.
+//
+// Returns kFailedPrecondition while the replica is being repaired, rebuilt or moved. It also does so if a
+// reader asks during the round to keep tombstones that the round would remove. The other errors are those of
+// storage::LogCleaner.
 //
 // Only records below `checkpointed` are compacted. It must not exceed the recovery point in the checkpoint
 // file.

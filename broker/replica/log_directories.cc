@@ -12,14 +12,17 @@
 namespace dohle::replica {
 namespace {
 
-// This is the default of file.delete.delay.ms. Reads in progress keep their files open, so they still finish.
+// While disk space is low, deleted files are removed this much earlier. The value is the default of
+// file.delete.delay.ms. Reads in progress keep their files open, so they still finish.
 constexpr int64_t kEarlyRemovalMs = 60'000;
 
-// The summary has sizes only if the disk is full or write-protected. The operator takes an offline directory
-// without sizes for a failed disk, and replaces it.
+// Describes an offline log directory. The summary includes the sizes only if the disk works but is full or
+// write-protected. If the sizes are missing, the operator concludes that the disk has failed, and replaces
+// it.
 DirectorySummary DescribeOfflineDirectory(env::FileSystem& file_system, const storage::LogRegistry& logs,
                                           const std::string& path) {
-  // A file system that turns read-only while it is in use does so after an I/O error.
+  // A read-only disk counts as working only if the directory could never be opened. A file system that turns
+  // read-only while it is in use does so because of an I/O error.
   const bool was_opened = std::ranges::any_of(
       logs.directories(), [&](const auto& directory) { return directory->path() == path; });
   const bool disk_works =
@@ -124,7 +127,8 @@ env::Task<std::vector<DirectorySummary>> LogDirectories::Describe() {
       DirectorySummary summary = std::move(by_directory[directory->properties().directory_id]);
       summary.path = directory->path();
       summary.set_aside_bytes = set_aside_bytes_.at(directory->id());
-      // The operator concludes from these sizes whether records are refused, so the estimate must not be older.
+      // Measuring here also refreshes the estimate by which the broker refuses records. The operator infers
+      // from the reported sizes whether records are being refused, so the two must agree.
       if (const auto space = reserves_.at(directory->id()).Measure()) {
         summary.total_bytes = static_cast<int64_t>(space->total_bytes);
         summary.usable_bytes = static_cast<int64_t>(space->free_bytes);
@@ -178,9 +182,11 @@ env::Task<bool> LogDirectories::TryWriteCheckpoints() {
 }
 
 env::Task<void> LogDirectories::WriteRequestedCheckpoints() {
-  // Retention raises some start all the time, and a write visits every log, so the pause grows with their number.
+  // Retention constantly raises the start offset of some log, and each checkpoint write visits every log. The
+  // pause between two such writes therefore grows with the number of logs.
   constexpr absl::Duration kPauseForEachLog = absl::Milliseconds(4);
-  // The leader of a partition may be waiting for this write before it responds to a DeleteRecords request.
+  // The pause is limited, because a partition's leader may be waiting for this write before it responds to a
+  // DeleteRecords request.
   constexpr absl::Duration kMaxPause = absl::Seconds(5);
   const env::MonotonicTime now = env_.clock.Now();
   const bool new_starts = now >= next_write_of_starts_ && has_new_starts_.exchange(false);
@@ -212,7 +218,8 @@ env::Task<void> LogDirectories::RemoveDueFiles() {
   };
   co_await OnIoThread(env_.blocking_pool, remove);
   if (due.empty()) co_return;
-  // A lack of file descriptors must not leave the files behind until the next start.
+  // Removals that have failed for lack of resources, such as file descriptors, are retried later. The files
+  // would otherwise stay until the broker restarts.
   constexpr int64_t kRetryDelayMs = 2 * kEarlyRemovalMs;
   const env::LaneGuard in_lane_again = co_await lane_.Enter();
   for (std::string& path : due) removals_.emplace(env_.clock.WallTimeMs() + kRetryDelayMs, std::move(path));
@@ -277,7 +284,8 @@ void LogDirectories::ReportIfAllFailed(const Status& other_cause) const {
 void LogDirectories::RequestFailed(const TopicPartition& partition, std::string_view what,
                                    const Status& failure) {
   ++storage_errors_;
-  // Each statement has its own limit, so that a full disk does not hide corruption.
+  // The two cases use separate log statements, because each statement has its own rate limit. Messages about
+  // a full disk then cannot suppress those about corruption.
   if (absl::IsResourceExhausted(failure) || absl::IsPermissionDenied(failure)) {
     log::LimitedError(
         "replica",
@@ -290,7 +298,8 @@ void LogDirectories::RequestFailed(const TopicPartition& partition, std::string_
 }
 
 env::Task<Status> LogDirectories::ShutDown(BrokerEpoch broker_epoch, Uuid unacknowledged_incarnation) {
-  // The syncs below also fail if a write-back in progress does.
+  // Stopping the pacers hides no disk error. If a write-back that is in progress fails, the syncs below fail
+  // too.
   for (const auto& [id, pacer] : pacers_) pacer->Stop();
   std::vector<storage::PartitionCheckpoint> checkpoints;
   std::vector<ClosingLog> logs;

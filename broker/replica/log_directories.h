@@ -45,8 +45,9 @@ class LogDirectories : public StorageListener {
   void set_on_all_failed(std::function<void(const Status&)> callback) {
     on_all_failed_ = std::move(callback);
   }
-  // Calls that function if offline() has all directories. The function receives `other_cause` if that is an error, and
-  // otherwise a device failure, after which the operator may replace the disks. This method is thread-safe.
+  // If all log directories are offline, calls the function from set_on_all_failed(). The function receives
+  // `other_cause` if that is an error. Otherwise, it receives a device failure, which allows the operator to
+  // replace the disks. This method is thread-safe.
   void ReportIfAllFailed(const Status& other_cause = OkStatus()) const;
 
   // Sets the function that is called, outside of any lane, for each partition that a failed directory takes offline.
@@ -79,8 +80,9 @@ class LogDirectories : public StorageListener {
   env::Task<Status> WriteCheckpoints(std::optional<DirectoryId> only = std::nullopt);
   // Writes the checkpoints of all directories. Logs a failure, and returns false in that case.
   env::Task<bool> TryWriteCheckpoints();
-  // Writes the checkpoints if a log has committed its first records or raised its start. Until then, a start cannot
-  // distinguish a lost log from an empty one, and serves deleted records again. It must be called about once a second.
+  // Writes the checkpoints early if a log has committed its first records or raised its log start offset.
+  // Without that write, a broker that restarts could not distinguish a lost log from an empty one, and would
+  // serve deleted records again. Call it about once a second.
   env::Task<void> WriteRequestedCheckpoints();
   // Rewrites the checkpoints without the entries of removed logs, which would otherwise apply to the next
   // logs with the same names. A failure is logged.
@@ -88,7 +90,8 @@ class LogDirectories : public StorageListener {
   // Removes the files and directories whose deletion delay has elapsed. While space is low, the delay
   // is a minute shorter.
   env::Task<void> RemoveDueFiles();
-  // Measures the stray directories for Describe(). It lists all online directories.
+  // Measures the size of the stray directories, which hold records that were set aside, and stores it for
+  // Describe(). The call lists the content of all online log directories.
   env::Task<void> MeasureSetAside();
   // Measures the free space of the online directories. It must be called about once a second.
   env::Task<void> MeasureSpace();

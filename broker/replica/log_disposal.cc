@@ -13,9 +13,9 @@
 namespace dohle::replica {
 namespace {
 
-// Returns the topic for the topic name `name` from a renamed partition directory, or null. A long topic name
-// is truncated when the directory is renamed, so a long `name` also matches a topic whose name starts with
-// it.
+// Returns the topic that `name` refers to, or null. `name` is the topic part of the name of a renamed
+// partition directory. The rename truncates long topic names, so a long `name` also matches a topic whose
+// name starts with it.
 const metadata::TopicImage* FindTopicByDirectoryName(const metadata::MetadataImage& image,
                                                      const std::string& name) {
   constexpr size_t kMinShortenedBytes = 200;
@@ -223,9 +223,9 @@ env::Task<int32_t> LogDisposal::CountLastCopies() {
   for (const Pending& pending : pending_) count += MayLackRecords(*image, pending.log.partition) ? 1 : 0;
   in_lane.Leave();
   if (image == nullptr) co_return count;
-  // A replica that is still assigned to this broker can hold a last copy too, if an object with its records
-  // is unusable. It must be counted, because the operator replaces a volume without moving all of its
-  // replicas away.
+  // A replica that is still assigned to this broker can hold a last copy too, if its uploaded copy in tiered
+  // storage is missing or damaged. Such a replica must be counted, because the operator can replace a volume
+  // without moving all of its replicas away.
   auto count_unusable = [&count](storage::Log& log, Offset) {
     if (!storage::HoldsUnusableUpload(log).value_or(true)) return OkStatus();
     ++count;

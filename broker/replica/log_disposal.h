@@ -1,6 +1,10 @@
-// Removes the logs that this broker no longer serves, unless they may hold the last copy of records. These are the logs
-// of replicas that were reassigned to other brokers, and the directories that were set aside (storage/set_aside.h).
-// Such a log never serves again unless an administrator restores it.
+// Deletes the logs that this broker no longer serves, but keeps those that may hold the last copy of records.
+// There are two kinds of such logs:
+// - the logs of replicas that were reassigned to other brokers, and
+// - the stray directories, into which the broker has set aside records instead of deleting them (see
+//   storage/set_aside.h).
+//
+// The broker never serves such a log again unless an administrator restores it.
 //
 // Only the metadata publisher calls set_image() and RemoveLater(). The other methods may run on any executor. The
 // caller must not be in a lane.
@@ -23,22 +27,29 @@ namespace dohle::replica {
 const metadata::TopicImage* FindTopicOf(const metadata::MetadataImage& image,
                                         const storage::StrayDirectory& directory);
 
-// Returns the entry with which `broker` reports `directory` in the list of losses, or nothing if it need not report it.
-// The directory must have a descriptor. If its origin implies that records were lost, the entry always exists.
-// For any other origin, the entry only names the directory, and exists only while the partition has an
-// unacknowledged loss. The function is pure.
+// Returns the entry that `broker` must add to the cluster's list of data losses for the set-aside records in
+// `directory`, or nothing if no entry is needed. The directory must have a descriptor, which states why the
+// records were set aside.
+// - If that reason implies that records were lost, an entry is needed.
+// - For any other reason, an entry is needed only while the partition has an unacknowledged loss that these
+//   records may cover. The entry then only points to the directory.
+//
+// Deleted topics and topics with disposable records need no entry. The function is pure.
 std::optional<kafka::Loss> LossOfSetAside(const metadata::MetadataImage& image, NodeId broker,
                                           const storage::StrayDirectory& directory);
 
-// Returns true if the renamed partition directory `path` may be a last copy, because its partition has no leader or
-// an unacknowledged loss. Blocks.
+// Returns true if the renamed partition directory `path` may hold the last copy of some records. That is the
+// case if its partition has no leader, or has a data loss that the administrator has not acknowledged. The
+// function reads a file, so it blocks.
 bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& image,
                    const std::string& path);
 
 // The facts that decide whether a directory that was set aside may be removed. The defaults keep the directory.
 struct SetAsideFacts {
-  std::optional<int64_t> age_ms = {};  // The age of the descriptor. It is absent if there is none.
-  // True if MayBeLastCopy() returns true, or if the entry of LossOfSetAside() is not acknowledged.
+  // The time since the records were set aside. It is absent if the directory has no descriptor file.
+  std::optional<int64_t> age_ms = {};
+  // True if the directory may hold the last copy of some records. Either MayBeLastCopy() returns true, or the
+  // directory must be reported as a data loss (see LossOfSetAside()) that has not been acknowledged yet.
   bool may_be_last_copy = true;
   bool metadata_may_be_outdated = true;
   bool space_is_low = false;  // True if the disk of the directory is almost full.
@@ -46,8 +57,9 @@ struct SetAsideFacts {
   int64_t topic_retention_ms = -1;
 };
 
-// Returns true if the directory is known to be dispensable, and has been kept for storage::kSetAsideRetentionMs. A full
-// disk is no evidence. It only shortens that time to the retention that the user has requested. The function is pure.
+// Returns true if a directory with set-aside records may be deleted. Current metadata must show that it is
+// not a last copy, and it must have been kept for storage::kSetAsideRetentionMs. If the disk is almost full,
+// the topic's retention time is enough, but a possible last copy is still kept. The function is pure.
 bool MayRemoveSetAside(const SetAsideFacts& facts);
 
 // The log of a replica that was reassigned to other brokers.
@@ -60,7 +72,8 @@ struct ReassignedLog {
 
 class LogDisposal {
  public:
-  // A reassigned log stays at least long enough for the cluster to notice a failure of its successors.
+  // The log of a reassigned replica is kept for at least this time, so that the cluster can notice a failure
+  // of the new replicas before the old copy is deleted.
   static constexpr absl::Duration kMinDelay = absl::Seconds(15);
 
   // Returns the log configuration of a topic. It must be thread-safe.
@@ -79,20 +92,25 @@ class LogDisposal {
 
   // Passes on the newest metadata.
   void set_image(metadata::ImagePtr image) { image_.store(std::move(image)); }
-  // Starts the delay of `log`. set_image() must have been called.
+  // Schedules `log` for removal by RemoveDue() after its delay. set_image() must have been called.
   env::Task<void> RemoveLater(ReassignedLog log);
 
-  // Sets aside the reassigned logs whose partitions have no leader or an unacknowledged loss, and removes the others
-  // if their delay has ended at `now`. The delay starts again while the metadata may be outdated. It lasts only
-  // kMinDelay if the log's disk is almost full. Call it about once a second.
+  // Processes the logs that were passed to RemoveLater(). Call it about once a second.
+  // - If the partition of a log has no leader or an unacknowledged data loss, the log is set aside instead of
+  //   being deleted.
+  // - Any other log is deleted if its delay has ended at `now`. The delay is only kMinDelay if the log's disk
+  //   is almost full, and it starts again while this broker's metadata may be outdated.
   env::Task<void> RemoveDue(env::MonotonicTime now);
   env::Task<void> RemoveDue() { return RemoveDue(env_.clock.Now()); }
-  // Removes the directories for which MayRemoveSetAside() is true at the wall time `now_ms`. It logs the paths of the
-  // possible last copies.
+  // Deletes the set-aside directories for which MayRemoveSetAside() is true at the wall time `now_ms`. Logs a
+  // warning for each directory that is kept because it may hold the last copy of records.
   env::Task<void> RemoveExpiredSetAside(int64_t now_ms);
   env::Task<void> RemoveExpiredSetAside() { return RemoveExpiredSetAside(env_.clock.WallTimeMs()); }
-  // Returns the number of logs that may be a last copy. These are the logs with SetAsideFacts::may_be_last_copy, and the
-  // current replicas that may have the records of an unusable object. It lists all log directories.
+  // Returns the number of logs on this broker that may hold the last copy of some records. It counts:
+  // - the reassigned logs and the set-aside directories that may be a last copy (see SetAsideFacts), and
+  // - the current replicas of tiered topics whose uploaded copy may be missing or damaged.
+  //
+  // The call lists the content of all online log directories.
   env::Task<int32_t> CountLastCopies();
 
  private:

@@ -15,7 +15,7 @@ namespace {
 constexpr int64_t kCheckpointWhileFlushingMs = 5000;
 constexpr size_t kFewFlushes = 16;
 constexpr int kMaxFlushChecks = 10;
-// A producer takes 250 to 500 bytes, depending on how full its table is.
+// The state of one producer takes 250 to 500 bytes of memory, depending on the load of its hash table.
 constexpr size_t kBaseProducerLimit = 300'000;
 constexpr size_t kProducerLimitPerLog = 100;
 
@@ -42,7 +42,8 @@ env::Task<void> ListUploadedSegments(Partition& partition, std::vector<UploadedS
   }
 }
 
-// Drops the oldest uploaded segments of each filling volume, and uploaded segments that are damaged.
+// Deletes local copies of uploaded segments ahead of local retention. It drops the oldest ones from each
+// volume that is filling up, and all that are damaged.
 env::Task<void> DropUrgentCopies(const LogDirectories& directories, const PartitionRegistry& partitions,
                                  int64_t now_ms) {
   const bool filling = directories.IsFilling();
@@ -77,7 +78,8 @@ env::Task<void> DropUrgentCopies(const LogDirectories& directories, const Partit
   }
 }
 
-// An append flushes a log with flush.messages=1, but the log can still have records from before that setting.
+// Returns how long the log may have unflushed records. With flush.messages=1, each append flushes the log.
+// The log can still have unflushed records from before that setting, and those are flushed within a second.
 int64_t MaxUnflushedMs(const storage::LogConfig& config) {
   constexpr int64_t kEarlierRecordsMs = 1000;
   return config.flush_messages == 1 ? std::min(config.flush_ms, kEarlierRecordsMs) : config.flush_ms;
@@ -94,13 +96,16 @@ env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& p
   // This runs on an I/O thread, because it reads timestamps from files that may not be cached.
   auto maintain = [&]() -> Status {
     const bool all_deleted = log.local_start_offset() == log.log_end_offset();
-    // The follower of a tiered topic deletes only by its log start offset, which never affects an active
-    // segment.
+    // If all local records are deleted, a tiered log is rolled even if the disk has space. Its followers
+    // delete segments only by the log start offset, which never removes the active segment.
     Status rolled = log.MaybeRoll(now_ms, /*force=*/(space_is_low || log.tiered()) && all_deleted);
     if (env::IsDeviceFailure(rolled)) return rolled;
-    // The timestamps of damaged records are unknown, and the followers would adopt the new log start offset.
+    // Retention stops before damage that may still be repaired. The timestamps of the damaged records are
+    // unknown, and if they were deleted by mistake, the followers would adopt the new log start offset and
+    // delete their intact copies.
     const Offset limit = std::min(local.high_watermark(), local.damage().FirstRepairableOffset());
-    // On a full disk, a roll fails until retention has deleted old segments.
+    // Retention runs even if the roll has failed, because a roll on a full disk fails until old segments have
+    // been deleted.
     Status retained = log.ApplyRetention(now_ms, limit, partition.role().leads()).status();
     if (retained.ok() && log.tiered()) {
       DOHLE_ASSIGN_OR_RETURN(const bool active_expired, DropLocalCopiesInLane(local, Offset(0), now_ms));
@@ -120,7 +125,8 @@ env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& p
     co_return maintained;
   }
   std::vector<std::string> deleted = log.TakeDeletedFiles();
-  // Thousands of partitions can roll in one pass, and each keeps its written files open until a sync.
+  // A log keeps its written files open until they are synced. They are synced right away, because thousands
+  // of partitions can roll in one pass and would hold too many file descriptors.
   const bool changed = log.segment_count() != old_segments || log.local_start_offset() != old_start;
   std::optional<storage::FlushPlan> plan;
   if (changed) plan = co_await partition.flusher().PlanSyncOfOpenFiles();
@@ -205,7 +211,8 @@ env::Task<void> LogMaintenance::CloseIdleFiles() {
     LocalLog& local = partition->local_log();
     env::LaneGuard in_lane = co_await local.EnterLane();
     if (local.has_log()) local.log().CloseIdleFiles();
-    // The background flush visits only logs with new records, but a roll or a truncation writes files too.
+    // A log without unflushed records can still have unsynced files from a roll or a truncation. They are
+    // synced here, because the background flush skips such logs.
     if (!local.usable() || local.log().unflushed_bytes() > 0) continue;
     auto plan = co_await partition->flusher().PlanSyncOfOpenFiles();
     in_lane.Leave();
@@ -287,8 +294,8 @@ env::Task<bool> LogMaintenance::FlushDueLogs() {
     due[all[i]->directory_id()].push_back(all[i]);
   bool many = false;
   for (const auto& [directory, partitions] : due) {
-    // Each fsync commits the file system's journal, so thousands of them could not keep up with the
-    // producers.
+    // Many logs are flushed with one sync of the file system. Each fsync commits the file system's journal,
+    // so thousands of them could not keep up with the producers.
     bool together = false;
     if (partitions.size() >= kFewFlushes) together = co_await FlushTogether(directory, partitions);
     if (!together) co_await FlushOneByOne(partitions);
@@ -327,7 +334,8 @@ env::Task<bool> LogMaintenance::FlushOneByOne(const Partitions& partitions) {
   int64_t written_ms = env_.clock.WallTimeMs();
   for (const auto& partition : partitions) {
     Status flushed = co_await partition->flusher().Flush(env_.clock.WallTimeMs());
-    // The replica is offline after the other errors, so the metadata will soon stop counting it as in sync.
+    // The flush does not count as failed if the replica was removed or its disk has failed. Such a replica is
+    // offline, so the metadata will soon stop counting it as in sync.
     if (!flushed.ok() && !absl::IsFailedPrecondition(flushed) && !env::IsDeviceFailure(flushed)) {
       complete = false;
       log::Error("replica", "Cannot flush {}: {}", ToString(partition->name()), Message(flushed));

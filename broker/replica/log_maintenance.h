@@ -17,7 +17,8 @@ namespace dohle::replica {
 env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& partition, int64_t now_ms,
                                                                     bool space_is_low = false);
 
-// The number of producers that all logs of a broker with very many partitions remember together.
+// The upper limit for the number of producer ids that all logs of a broker remember together. A broker with
+// few partitions has a lower limit (see LimitProducers()).
 inline constexpr size_t kMaxProducersPerBroker = 1'000'000;
 
 class LogMaintenance {
@@ -30,29 +31,36 @@ class LogMaintenance {
   // Rolls old segments, applies retention and expires producers, for one partition after the other. The
   // deleted files are scheduled for removal after file.delete.delay.ms.
   env::Task<void> ApplyRetention();
-  // Measures the free space, and drops the uploaded segments that cannot wait for ApplyRetention().
+  // Measures the free disk space. If a disk is filling up or a tiered log is damaged, it also drops local
+  // segments that have been uploaded, without waiting for ApplyRetention().
   env::Task<void> ManageSpace();
   // Forgets the producers that have been idle for producer.id.expiration.ms.
   env::Task<void> ExpireProducers();
-  // If the logs remember too many producers together, reduces them to four fifths of the limit. That limit is 300,000
-  // plus 100 for each log with producers, and at most `limit`. producer_shares.h divides it among the logs.
+  // Limits the memory for producer state. All logs together may remember 300,000 producers plus 100 for each
+  // log that has any, but at most `limit`. If they remember more, idle producers are evicted until four
+  // fifths of that number remain. ProducerShares() decides how many each log keeps.
   env::Task<void> LimitProducers(size_t limit);
   // Flushes the logs whose unflushed data is large or old, so that a recovery has little to read.
   env::Task<void> FlushTails();
-  // Lets FlushTails() flush every log, because the volumes of the fenced `brokers` may be replaced next. `still_fenced`
-  // holds the other fenced brokers. Only the metadata publisher may call it.
+  // Makes the next FlushTails() flush every log, because `brokers` have just been fenced. Their volumes may
+  // be replaced next, so they must not hold the only durable copy of a record. `still_fenced` lists the
+  // brokers that were fenced earlier and still are. Only the metadata publisher may call this method.
   void FlushForFenced(const std::vector<NodeId>& brokers, const std::vector<NodeId>& still_fenced);
-  // Returns the fenced brokers for which that flush has succeeded. It may be called from any thread.
+  // Returns the fenced brokers for which the flush that FlushForFenced() requested has completed. It may be
+  // called from any thread.
   std::vector<NodeId> FlushedForFenced() const;
-  // Flushes those of `partitions` that are so many in one log directory that one sync of the file system is
-  // faster. The caller must flush each partition afterwards, which does nothing for the flushed ones.
+  // If many of `partitions` are in the same log directory, flushes them with one sync of the file system,
+  // which is faster than a sync of each log. The caller must still flush each partition afterwards, which
+  // does nothing for those that are already flushed.
   env::Task<void> FlushIfMany(std::vector<std::shared_ptr<Partition>> partitions);
-  // Flushes all of `partitions`. Returns false if that has failed for one that is still online.
+  // Flushes all of `partitions`. Returns false if the flush has failed for a partition that is still online.
   env::Task<bool> FlushNow(std::vector<std::shared_ptr<Partition>> partitions);
-  // Closes the files that were not used since the last call. It also syncs written files that the background
-  // flush would skip, so that a later call can close them.
+  // Closes the files that were not used since the last call. A written file cannot be closed before it is
+  // synced, so the method also syncs those that the background flush would skip. A later call then closes
+  // them.
   env::Task<void> CloseIdleFiles();
-  // Creates the directories and files of the logs that were new at the previous call and still have none.
+  // A new log initially exists only in memory. This method creates the directory and files of each log that
+  // already existed at the previous call and still has no files.
   env::Task<void> CreateFiles();
   // Registers a partition whose log has no files yet. It must be called in the lane of the LogDirectories.
   void AddNewPartition(std::shared_ptr<Partition> partition) {
@@ -72,7 +80,8 @@ class LogMaintenance {
   LogDirectories& directories_;
   const PartitionRegistry& partitions_;
   const storage::FlushTimes flush_times_;
-  // The calls of FlushForFenced() are numbered. The map has the number of the last call for each fenced broker.
+  // Each flush that FlushForFenced() requests has a sequence number. `fenced_` maps each fenced broker to the
+  // number of the latest flush that was requested for it.
   std::atomic<uint64_t> requested_flush_ = 0, completed_flush_ = 0;
   AtomicSharedPtr<const std::map<NodeId, uint64_t>> fenced_{
       std::make_shared<const std::map<NodeId, uint64_t>>()};

@@ -20,21 +20,24 @@ std::vector<AssignedPartition> ChangedPartitions(const metadata::MetadataUpdate&
 // Returns those of `partitions` that `update` has deleted or reassigned to other brokers.
 std::vector<std::shared_ptr<Partition>> RemovedPartitions(const metadata::MetadataUpdate& update, NodeId self,
                                                           const PartitionRegistry& partitions);
-// Returns the partitions in `changed` that must be synced, because they lose a replica although no new one joins the
-// ISR at that moment. The reassignment either waits for that sync, or `update` has completed it.
+// Returns the partitions in `changed` whose replication factor a reassignment lowers. Their logs must be
+// synced to disk, because they lose a replica without gaining a new one that has just synced. The result
+// covers both the reassignments that are waiting for this sync and those that `update` has completed.
 std::vector<std::shared_ptr<Partition>> ReducedPartitions(const metadata::MetadataUpdate& update,
                                                           const std::vector<AssignedPartition>& changed,
                                                           const PartitionRegistry& partitions);
-// Returns the id of the topic that owns a log whose partition.metadata contains `stored`, which is zero if it
-// is unknown. Returns nothing if the metadata assigns no such replica to this broker.
+// Returns the id of the topic to which the log of `partition` belongs. `stored` is the topic id in the log's
+// partition.metadata file, or zero if it is unknown. Returns nothing if the metadata assigns no such replica
+// to this broker, or if the topic has another id than `stored`.
 std::optional<TopicId> TopicIdOfLog(const metadata::MetadataImage& image, NodeId self,
                                     const TopicPartition& partition, const TopicId& stored);
-// Returns true if another broker leads `partition`, and the replica of `self` is neither in sync nor an
-// eligible leader replica (KIP-966). That replica cannot be elected until it has caught up, so it may start
-// again empty.
+// Returns true if the replica of `self` may safely be replaced with an empty log. That requires that another
+// broker leads `partition`, and that this replica is neither in sync nor an eligible leader replica
+// (KIP-966). The replica then cannot be elected until it has caught up.
 bool HasCompleteCopyElsewhere(const metadata::PartitionRegistration& partition, NodeId self);
-// Returns true if the broker defaults that topics inherit may have changed. The settings of other brokers are
-// ignored, because they change often. For example, each broker's restart permit is such a setting.
+// Returns true if `update` may have changed the broker settings from which topics inherit their defaults.
+// Only the cluster-wide settings and those of `self` count. The settings of other brokers change often, for
+// example whenever one of them gets a permit to restart.
 bool ChangesTopicDefaults(const metadata::MetadataUpdate& update, NodeId self);
 
 }  // namespace dohle::replica

@@ -45,7 +45,8 @@ env::Task<Status> MoveScheduler::BeginMove(Partition& partition, DirectoryId dir
   const TopicPartition& name = partition.name();
   env::LaneGuard in_lane = co_await directories_.EnterLane();
   storage::LogRegistry& logs = directories_.registry();
-  // An offline directory may contain another log of this partition, which cannot be seen now.
+  // No move starts while a log directory is offline, because that directory may contain another log of this
+  // partition, which cannot be seen now.
   if (!logs.offline_paths().empty()) co_return DataLossError("a log directory is offline");
   DOHLE_CO_ASSIGN_OR_RETURN(std::unique_ptr<storage::Log> log,
                             logs.CreateFutureLog(name, partition.topic_id(), partition.config(),
@@ -60,8 +61,8 @@ env::Task<Status> MoveScheduler::BeginMove(Partition& partition, DirectoryId dir
   auto future = std::make_unique<storage::FutureLog>(std::move(log), directory);
   std::unique_ptr<storage::FutureLog> refused = co_await partition.future_replica().Begin(std::move(future));
   if (refused == nullptr) {
-    // The destination may have failed, and LogDirectories may have checked this partition before the move
-    // began.
+    // The destination may have failed just before the move began. LogDirectories would then have found no
+    // move to cancel, so the destination is checked again here.
     const bool lost = co_await CancelMoveIfOffline(partition, directory);
     co_return lost ? DataLossError("the log directory has just failed") : OkStatus();
   }
@@ -133,7 +134,8 @@ bool MoveScheduler::IsKnownIn(const Partition& partition, const DirectoryId& dir
 env::Task<void> MoveScheduler::FinishMove(Partition& partition, DirectoryId to) {
   if (!IsKnownIn(partition, to)) co_return co_await partition.future_replica().Announce(to);
   const DirectoryId from = partition.directory_id();
-  // If the process dies between the two renames, the next start promotes the copy and needs its checkpoint
+  // The destination's checkpoints are written before the swap, which renames both directories. If the process
+  // dies between the two renames, the next start makes the copy the current log and needs its checkpoint
   // entries.
   const Status written = co_await directories_.WriteCheckpoints(to);
   if (!written.ok()) co_return;  // The error is already logged. The next call retries.

@@ -2,8 +2,8 @@
 // FutureReplica of each partition.
 //
 // The logs are swapped only after the controller has recorded the new directory (KIP-858, see
-// ReplicaSet::UnknownDirectories()). A broker that starts without that directory must know that the replica
-// was there, because it would otherwise create an empty log.
+// ReplicaSet::UnknownDirectories()). If that directory is missing at a later start, the broker must know that
+// the replica was in it. The broker would otherwise create an empty log.
 //
 // Unless documented otherwise, the methods may be called from any executor, but not from inside a lane.
 #pragma once
@@ -43,8 +43,9 @@ class MoveScheduler {
   env::Task<void> Resume(std::vector<storage::InterruptedMove> moves);
   // Cancels the move of `partition`, if there is one, and removes its copy.
   env::Task<void> Abandon(Partition& partition);
-  // These methods forget the directories that MoveTo() has remembered for a replica or for a deleted topic.
-  // The first one also returns the directory. They must be called in the lane of the LogDirectories.
+  // MoveTo() remembers the requested directory of a replica that does not exist yet. These methods forget
+  // that entry for one replica, or all entries of a deleted topic. The first one also returns the directory.
+  // They must be called in the lane of the LogDirectories.
   std::optional<DirectoryId> TakePreferredDirectory(const TopicIdPartition& name);
   void ForgetPreferredDirectories(const TopicId& topic_id);
 
@@ -55,8 +56,9 @@ class MoveScheduler {
   bool IsKnownIn(const Partition& partition, const DirectoryId& directory) const;
   // Copies the next chunks of a move. If `throttled` is true, it stops when the quota is exhausted.
   env::Task<MoveStep> CopyChunks(Partition& partition, bool throttled);
-  // Announces the destination `to` of a copy that has caught up. If the controller has already recorded it,
-  // the method swaps the logs instead. If either step is impossible, a later call retries.
+  // Completes a move whose copy has caught up. If the controller has not recorded the destination `to` yet,
+  // the method only arranges for it to be reported. Otherwise, it swaps the logs. If either step is
+  // impossible now, a later call retries it.
   env::Task<void> FinishMove(Partition& partition, DirectoryId to);
   // Returns true, and cancels the move, if its destination `to` is offline.
   env::Task<bool> CancelMoveIfOffline(Partition& partition, DirectoryId to);

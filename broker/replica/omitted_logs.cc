@@ -8,14 +8,16 @@ namespace dohle::replica {
 
 bool OmittedLogs::MustWait(const AssignedPartition& assigned, bool is_current) {
   if (omitted_.empty()) return false;
-  // Older metadata may show neither the last move of the replica, nor that it was in sync.
+  // Every replica waits until the metadata is current. Older metadata may not show yet that the replica was
+  // moved to another log directory, or that it was in sync.
   if (!is_current) return true;
   const TopicIdPartition key{assigned.topic->id, assigned.partition};
   if (!has_candidates_) candidates_.insert(key);
   if (!candidates_.contains(key)) return false;
   const TopicPartition name{assigned.topic->name, assigned.partition};
   const metadata::PartitionRegistration& partition = *assigned.registration;
-  // The replica is assigned to a directory that is present (KIP-858). As it is not there, it never had files.
+  // If the metadata assigns the replica to a directory that is present (KIP-858), the log cannot be in an
+  // omitted one. The replica has simply never had files.
   if (directories_.registry().FindDirectory(partition.DirectoryOf(node_id_)) != nullptr) return false;
   if (HasCompleteCopyElsewhere(partition, node_id_)) return false;
   std::vector<std::string> paths;
@@ -45,7 +47,7 @@ env::Task<void> OmittedLogs::ForgetUnneededDirectories(const metadata::MetadataI
     for (const storage::ListedDirectory& directory : std::exchange(omitted_, {})) {
       log::Info("replica", "The log directory {} is not in log.dirs any more, and no replica depends on it.",
                 directory.path);
-      // After a failure, the next start comes to the same conclusion.
+      // A failure can be ignored, because the broker will forget the directory after its next start.
       directories_.registry().ForgetOmitted(directory.id).IgnoreError();
     }
   };

@@ -1,8 +1,9 @@
 // Tracks the replicas whose logs may be in a directory that was left out of log.dirs. Such a replica stays
 // offline, because an empty log in its place would assign its offsets again or make other replicas truncate.
 //
-// It gets a new log once another broker leads the partition and does not depend on it. When no replica waits
-// any more, the broker forgets the directory. `dohle-broker storage forget-directory` does that earlier.
+// Such a replica gets a new, empty log once another broker leads the partition and does not depend on this
+// replica. When no replica is waiting for the omitted directory any more, the broker forgets that directory.
+// An administrator can force that with `dohle-broker storage forget-directory`.
 //
 // Only the metadata publisher uses this class.
 #pragma once
@@ -25,9 +26,9 @@ class OmittedLogs {
         partitions_(partitions),
         omitted_(directories.registry().omitted_directories()) {}
 
-  // Returns true if `assigned`, which has no log, must not get an empty one now. Logs an error if it has to
-  // wait for an administrator. `is_current` is true if the metadata contains the registration of this
-  // process. The caller must be in the lane of the LogDirectories.
+  // Takes a replica that has no log. Returns true if the replica must stay offline instead of getting an
+  // empty log, and logs an error if an administrator has to act. `is_current` is true if the metadata
+  // contains the registration of this process. The caller must be in the lane of the LogDirectories.
   bool MustWait(const AssignedPartition& assigned, bool is_current);
 
   // Forgets the omitted directories if no replica in `image` waits for them. The image must be current, and
@@ -40,8 +41,8 @@ class OmittedLogs {
   LogDirectories& directories_;
   const PartitionRegistry& partitions_;
   storage::DirectoryList omitted_;
-  // The replicas that had no log when the metadata became current. Later ones cannot be in an omitted
-  // directory.
+  // The replicas that had no log when this broker caught up with the metadata. A replica that is assigned
+  // later cannot have its log in an omitted directory.
   std::set<TopicIdPartition> candidates_;
   bool has_candidates_ = false;  // True once `candidates_` is complete.
 };

@@ -8,7 +8,8 @@
 namespace dohle::replica {
 
 std::vector<size_t> ProducerShares(std::span<const ProducerCounts> logs, size_t total) {
-  // A log guarantees only half of its share to its established producers.
+  // Each log asks for twice the number of its established producers, because its eviction guarantees them
+  // only half of the log's share.
   std::vector<size_t> shares;
   for (const ProducerCounts& counts : logs) shares.push_back(std::min(counts.all, 2 * counts.established));
   const size_t max_reserved = FairShare(shares, total / 4 * 3);

@@ -12,8 +12,9 @@ struct ProducerCounts {
   size_t established = 0;  // See storage::CountEstablishedProducers().
 };
 
-// Returns how many producers each log may keep, so that the sum is at most `total`. Up to three quarters of `total` are
-// first set aside for the established producers, so that new ids in other logs cannot displace them.
+// Returns how many producers each log may keep, so that the sum is at most `total`. Up to three quarters of
+// `total` are reserved for established producers, such as those that have written more than one batch. A
+// flood of new producer ids in one log then cannot displace the established producers of another log.
 std::vector<size_t> ProducerShares(std::span<const ProducerCounts> logs, size_t total);
 
 }  // namespace dohle::replica

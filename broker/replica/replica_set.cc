@@ -32,8 +32,9 @@ Leadership LeadershipOf(const metadata::PartitionRegistration& registration) {
           .eligible_leader_replicas = copy(registration.elr)};
 }
 
-// Returns `changed` with kArchiveLeader in the place of `self` where this broker must not lead yet. The result points
-// into `altered`.
+// After an unclean election, this broker must not lead a partition until it has copied the missing records
+// from the object store. Returns `changed` with kArchiveLeader as the leader of those partitions. `altered`
+// receives the modified registrations, and must outlive the result.
 std::vector<AssignedPartition> WithArchiveLeaders(const metadata::MetadataImage& image, NodeId self,
                                                   std::vector<AssignedPartition> changed,
                                                   std::deque<metadata::PartitionRegistration>& altered) {
@@ -63,8 +64,9 @@ env::Task<void> SetLeadershipOf(NodeId node_id, std::shared_ptr<Partition> parti
   *change = {std::move(partition), leads ? kNoNode : applied->leader, applied->copies, applied->leader_epoch};
 }
 
-// An offline replica must not fetch. While its partition is idle, the leader would take it for caught up and add it to
-// the ISR again, and the next write would wait for replica.lag.time.max.ms. `fetchers` may be null.
+// Removes a replica that has gone offline from its fetcher. `fetchers` may be null. If the replica kept
+// fetching an idle partition, the leader would consider it caught up and add it to the ISR again. The next
+// write would then wait for replica.lag.time.max.ms.
 env::Task<void> StopFetching(ReplicaFetchers* fetchers, std::shared_ptr<Partition> partition) {
   if (fetchers == nullptr) co_return;
   std::vector<ReplicaFetchers::Change> changes;
@@ -72,8 +74,9 @@ env::Task<void> StopFetching(ReplicaFetchers* fetchers, std::shared_ptr<Partitio
   co_await fetchers->Follow(std::move(changes));
 }
 
-// Notifies the partitions that `self` leads of the followers whose log directory `update` takes offline. The controller
-// changes no partition whose ISR lacks such a follower, but the leader may expect that follower to join.
+// If `update` takes a log directory of another broker offline, notifies the partitions that `self` leads and
+// that have a follower in that directory. If such a follower is outside the ISR, the controller does not
+// change the partition, and the leader's high watermark could keep waiting for the follower to join.
 env::Task<void> ReportOfflineFollowers(const metadata::MetadataUpdate& update, NodeId self,
                                        const PartitionRegistry& partitions) {
   if (update.before == nullptr) co_return;
@@ -129,15 +132,19 @@ bool RemainingReplicasMayBeUnsynced(const metadata::MetadataUpdate& update, cons
   return !replaced && metadata::MayRemoveReplicasAtOnce(*update.after);
 }
 
-// Sets the renamed log of a reassigned replica aside if its replacement is not known to be durable and intact, and
-// returns true in that case. Otherwise, it only marks the log, so that the start after a crash sets it aside. Blocks.
+// Decides what happens to the log of a replica that was reassigned away, after its directory has been renamed
+// for deletion. If the other copies are not known to be durable and intact, the function sets the log aside
+// and returns true. Otherwise, it only writes a marker file into the directory, so that the broker sets the
+// log aside if it crashes before the deletion. The function blocks.
 bool KeepReassignedLog(storage::Log& log, bool others_unsynced, bool may_predate_crash) {
-  // The remaining replicas have skipped or dropped uploaded segments only after a verification of their objects. That
-  // is the evidence for deleting this copy, unless one of the objects may have failed since.
+  // In a tiered topic, the remaining replicas may have some records only in the object store. They verified
+  // those objects before they skipped or dropped the segments. This copy may therefore be deleted, unless one
+  // of the objects may have become unusable since then.
   const std::optional<bool> unusable = storage::HoldsUnusableUpload(log);
   storage::SetAsideDescriptor descriptor;
   if (unusable == true) descriptor = DescriptorOf(log, storage::SetAsideDescriptor::Origin::kUnusableObject);
-  // A full disk can prevent the mark, and the next start would then delete the log unchecked.
+  // If the marker file cannot be written, for example on a full disk, the log is set aside. After a crash,
+  // the broker would delete an unmarked log without any check.
   const bool marked = storage::DescribeSetAside(log.file_system(), log.directory(), descriptor).ok();
   const bool in_doubt = others_unsynced || !marked || unusable.value_or(true);
   const bool keep = (in_doubt && log.size_bytes() > 0) || (may_predate_crash && marked);
@@ -145,7 +152,8 @@ bool KeepReassignedLog(storage::Log& log, bool others_unsynced, bool may_predate
   return keep;
 }
 
-// Syncs the directories that hold the marks or the new names of reassigned replicas. Blocks.
+// Syncs the directories in `paths`, which makes the marker files and the renames of reassigned replicas
+// durable. The function blocks.
 void SyncAfterReassignment(env::FileSystem& file_system, const std::set<std::string>& paths) {
   for (const std::string& path : paths) {
     if (const Status synced = file_system.SyncDirectory(path); !synced.ok())
@@ -182,8 +190,9 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   disposal_.set_image(update.after);
   co_await RemovePartitions(update);
   co_await unloadable_.Remove(unloadable_.FindUnassigned(update), default_config_->file_delete_delay_ms);
-  // The partitions that this broker leads were skipped until the metadata contained its registration, so all
-  // partitions are processed at that point.
+  // Until the metadata contains the registration of this process, the broker skips the partitions that it
+  // leads. When the registration arrives, all partitions are therefore processed, and not only the changed
+  // ones.
   const bool all = own_registration_.ObserveImage(*update.after) || update.changes.everything;
   const std::vector<AssignedPartition> changed = ChangedPartitions(update, options_.node_id, all);
   if (own_registration_.begun())
@@ -201,7 +210,8 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   co_await ApplyBrokerChanges(update);
   if (!first) co_await ApplyConfigChanges(update);
   if (all && own_registration_.begun()) {
-    // The settings are now known to be current, and tiering may have ended while this broker was down.
+    // The topic settings are applied again now that they are known to be current. If tiering was disabled
+    // while this broker was down, the replicas give up their remote records only at this point.
     for (const auto& partition : partitions_.All()) {
       const std::shared_ptr<const storage::LogConfig> config = partition->config();
       co_await partition->SetConfig(config);
@@ -238,7 +248,8 @@ env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
   storage::LoadReport report = co_await logs.Load(env_.blocking_pool, std::move(config_of),
                                                   std::move(belongs), now_ms, options_.recovery_threads());
   directories_.PublishOffline();
-  // A directory that cannot be listed is offline too, even if the broker only lacks a permission or a file descriptor.
+  // A log directory that cannot be listed is offline, even if the broker only lacks a permission or a file
+  // descriptor. That cause is passed on, so that it is not reported as a disk failure.
   Status unlisted;
   for (const storage::LoadFailure& failure : report.failures) {
     if (failure.partition.topic.empty() && !env::IsDeviceFailure(failure.status))
@@ -254,7 +265,8 @@ env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
     unloadable_.OnLoadFailure(*update.after, failure);
   const storage::OffsetCheckpoint high_watermarks = logs.ReadHighWatermarks();
   std::vector<std::shared_ptr<Partition>> found;
-  // The recovery point of a shortened log must be lowered before new records take the lost offsets.
+  // If a log has lost flushed records, the checkpoints are rewritten below. Its stored recovery point must be
+  // lowered before new records reuse the lost offsets.
   const bool lost_records = std::ranges::any_of(report.logs, [](const storage::LoadedLog& loaded) {
     return loaded.log->load_findings() != nullptr && loaded.log->load_findings()->lost_flushed_records;
   });
@@ -290,8 +302,8 @@ bool ReplicaSet::MayCreate(const MetadataUpdate& update, const AssignedPartition
   const TopicPartition partition{assigned.topic->name, assigned.partition};
   if (omitted_.MustWait(assigned, own_registration_.begun()) || unloadable_.Contains(partition)) return false;
   if (logs.offline_paths().empty()) return true;
-  // The metadata assigns the replica to an online directory (KIP-858). As it is not there, it never had
-  // files.
+  // Some directory is offline, but the metadata assigns this replica to an online one (KIP-858). The log was
+  // not found there, so it has never had files and may be created.
   const auto* directory = logs.FindDirectory(assigned.registration->DirectoryOf(options_.node_id));
   if (directory != nullptr && !directory->offline()) return true;
   // An existing replica may have its log in the offline directory. Creating an empty log would lose its
@@ -314,7 +326,8 @@ env::Task<void> ReplicaSet::CreateMissingLogs(const MetadataUpdate& update,
   const auto missing = [&](const AssignedPartition& each) {
     return partitions_.Find(each.topic->id, each.partition) == nullptr;
   };
-  // Most updates create nothing. They avoid the lane, which a checkpoint write may hold for a long time.
+  // Most updates create no log. They return without entering the lane, which a checkpoint write may hold for
+  // a long time.
   if (update.changes.deleted_topics.empty() && std::ranges::none_of(changed, missing)) co_return;
   std::vector<std::shared_ptr<Partition>> begun;
   env::LaneGuard in_lane = co_await directories_.EnterLane();
@@ -409,8 +422,9 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
         directories_.RemoveLater(std::move(*path), now_ms + log.config().file_delete_delay_ms);
       }
     }
-    // The start after a power failure deletes a copy that has lost its mark, and takes one that has lost its new
-    // name for an unknown log. The syncs follow all changes, so that one commit of the file system covers them.
+    // The marker files and the renames must survive a power failure. The next start would delete a log
+    // without its marker, and would treat a log with its old name as unknown. The syncs come after all
+    // changes, so that one commit of the file system covers them.
     SyncAfterReassignment(env_.file_system, marked);
     SyncAfterReassignment(env_.file_system, parents);
   };
@@ -455,15 +469,17 @@ env::Task<void> ReplicaSet::SetLeadership(const std::vector<AssignedPartition>& 
 }
 
 std::vector<NodeId> ReplicaSet::FlushedForFenced() const {
-  // A broker may have served and been fenced again without this one's knowledge.
+  // While this broker's metadata may be outdated, it confirms no flush. Another broker may have been unfenced
+  // and fenced again in the meantime, which would require a new flush.
   if (options_.replication != nullptr && options_.replication->may_be_outdated()) return {};
   return maintenance_.FlushedForFenced();
 }
 
 env::Task<void> ReplicaSet::ApplyBrokerChanges(const MetadataUpdate& update) {
   if (update.before == nullptr || update.changes.everything || !update.changes.brokers.empty()) {
-    // The disk of a fenced broker may be replaced next, so it must not hold the only flushed copy of a record. Waiting
-    // for that flush here would delay the failover.
+    // When another broker is fenced, this one flushes all its logs. The disk of the fenced broker may be
+    // replaced next, so it must not hold the only durable copy of a record. The flush runs in the background,
+    // because waiting for it here would delay the failover.
     std::vector<NodeId> changed, unchanged;
     for (const auto& [id, broker] : update.after->cluster.brokers) {
       if (!broker.fenced || id == options_.node_id) continue;
@@ -481,7 +497,8 @@ env::Task<void> ReplicaSet::ApplyBrokerChanges(const MetadataUpdate& update) {
     const bool is_back = serves(update.after->cluster.Broker(broker));
     if (serves(update.before->cluster.Broker(broker)) == is_back) continue;
     const auto concerned = [&](const Partition& partition) {
-      // A rolling restart changes many brokers at once, and this check saves two of three lookups for each.
+      // This cheap check avoids the metadata lookup for the partitions that this broker does not lead,
+      // typically two of three. That matters when a rolling restart changes many brokers at once.
       if (!partition.has_followers()) return false;
       const TopicPartition& name = partition.name();
       const auto* registration = update.after->topics.Partition(name.topic, name.partition);

@@ -91,7 +91,8 @@ class ReplicaSet : public metadata::MetadataPublisher {
   MoveScheduler& mover() { return mover_; }
   LogMaintenance& maintenance() { return maintenance_; }
   LogCompactor& compactor() { return compactor_; }
-  // Returns the fenced brokers since whose fencing this one has flushed all its logs. It is thread-safe.
+  // Returns each fenced broker for which this broker has flushed all its logs since that broker was fenced
+  // (see LogMaintenance::FlushForFenced()). It is thread-safe.
   std::vector<NodeId> FlushedForFenced() const;
   LeaderlessLogs::Report leaderless_logs() const { return leaderless_.Current(); }
 
@@ -120,8 +121,9 @@ class ReplicaSet : public metadata::MetadataPublisher {
   env::Task<void> RemovePartitions(const MetadataUpdate& update);
   env::Task<void> CreateMissingLogs(const MetadataUpdate& update,
                                     const std::vector<AssignedPartition>& changed);
-  // Passes the barriers of `image` to the partitions that this broker leads. A new leader must know them before its
-  // first append, whereas the other settings follow the leadership.
+  // Applies the settings that keep keys in order when partitions are added (see KeyGate) to the partitions
+  // that this broker leads. It runs before SetLeadership(), because a new leader must know these settings
+  // before its first append. All other topic settings are applied after the leadership.
   env::Task<void> SetKeyOrder(const metadata::MetadataImage& image,
                               const std::vector<AssignedPartition>& changed);
   env::Task<void> SetLeadership(const std::vector<AssignedPartition>& changed);

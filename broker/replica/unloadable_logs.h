@@ -28,9 +28,10 @@ class UnloadableLogs {
 
   // Returns the logs that `update` has deleted or reassigned to other brokers.
   std::vector<storage::LoadFailure> FindUnassigned(const metadata::MetadataUpdate& update) const;
-  // Returns the corrupt logs among `changed` that can be replicated again, and logs a warning for each. Their
-  // partitions have another leader and do not depend on this replica. The metadata must contain the
-  // registration of this process, because older metadata may not show yet that the replica was in sync.
+  // Returns the corrupt logs among `changed` that can be replaced with a new copy from the leader, and logs a
+  // warning for each. A log qualifies if its partition has another leader and does not depend on this
+  // replica. Call this only when the metadata contains the registration of this process, because older
+  // metadata may not show yet that the replica was in sync.
   std::vector<storage::LoadFailure> FindReplaceable(const std::vector<AssignedPartition>& changed) const;
   // Renames the logs in `failures`, so that new logs can be created for their partitions, and schedules their
   // removal after `delay_ms`. Without a delay, the logs are set aside (see storage/set_aside.h).
@@ -41,7 +42,8 @@ class UnloadableLogs {
   env::Task<void> Remove(std::vector<storage::LoadFailure> failures, std::optional<int64_t> delay_ms);
 
  private:
-  // Returns true if the log is not assigned to this broker and no longer blocks a new log with the same name.
+  // Renames the log to "-stray" if `image` does not assign it to this broker. Returns true if the log is such
+  // a stray and no longer blocks a new log with the same name.
   bool SetAsideIfStray(const metadata::MetadataImage& image, const storage::LoadFailure& failure);
 
   const NodeId node_id_;

@@ -28,7 +28,8 @@ StatusOr<bool> DropLocalCopiesInLane(LocalLog& local, Offset at_least, int64_t n
   const bool damaged = local.damage().FirstDamagedOffset(log.local_start_offset()) < droppable;
   while (local.damage().FirstDamagedOffset(end) < droppable)
     end = log.segments().at(log.segments().IndexOf(local.damage().FirstDamagedOffset(end)) + 1).base_offset();
-  // This comes first, because the plan cannot read the timestamps of a damaged segment.
+  // The damaged segments are dropped before local retention is planned, because the plan cannot read their
+  // timestamps.
   const Offset confirmed = confirm(end);
   DOHLE_RETURN_IF_ERROR(drop_below(confirmed));
   if (damaged && confirmed < end) return false;

@@ -8,7 +8,8 @@ namespace dohle::replica {
 namespace {
 
 constexpr int64_t kSkipUploadedTimestamp = -1;
-// A request after such a pause comes from another follower, for which the leader rolls again.
+// A waiting follower repeats its request frequently. After a pause of this length, the leader assumes that a
+// request comes from another follower, and starts a new wait for it.
 constexpr int64_t kMaxRequestPauseMs = 5000;
 
 // Returns true if a follower that could start at the offset `start` should wait for an upload instead.
@@ -25,8 +26,8 @@ bool AwaitUpload(const ReplicaRole& role, LocalLog& local, Offset start, int64_t
   uint64_t tail_bytes = 0;
   for (size_t i = log.segments().IndexOf(start); i < log.segment_count(); ++i)
     tail_bytes += log.segments().at(i).size();
-  // Below min.insync.replicas, the producers are waiting for this follower, and the tail cannot become
-  // stable.
+  // The follower does not wait for an upload while the ISR is below min.insync.replicas. The producers are
+  // then waiting for this follower, and the newest records cannot be committed and uploaded without it.
   if (tail_bytes <= kMaxCopiedTailBytes || !log.config().uploads() || storage::DelaysUploads(log.config()) ||
       !role.CheckAppend(/*acks_all=*/true).ok() || tier.listener == nullptr ||
       !tier.listener->FollowerWaits())
@@ -48,7 +49,8 @@ std::optional<Offset> SkippableEnd(const ReplicaRole& role, LocalLog& local, int
   if (verifying && now_ms - verifying->last_request_ms > kMaxRequestPauseMs) verifying.reset();
   Offset end = storage::DroppableEnd(log, local.LastStableOffset());
   if (!verifying && AwaitUpload(role, local, end, wall_time_ms)) return std::nullopt;
-  // Further uploads must not prolong the wait.
+  // Once the follower waits for a verification, the range to verify is fixed, so that further uploads do not
+  // prolong the wait.
   if (verifying) end = std::min(end, verifying->end_offset);
   const Offset first = log.local_start_offset();
   if (end <= first || log.tier().listener == nullptr) return std::max(end, first);
@@ -82,7 +84,8 @@ env::Task<kafka::ListOffsetsResponse::ListOffsetsPartitionResponse> ProvideStart
     }
     DOHLE_ASSIGN_OR_RETURN(storage::RemotePrefix prefix, replica.log.PrefixBelow(start));
     if (prefix.producer_snapshot.empty()) {
-      // The follower rebuilds the producer state from all local records instead.
+      // The leader has no producer snapshot at that offset. The follower therefore starts at the leader's
+      // local start offset, and derives the producer state from the records that it copies.
       DOHLE_ASSIGN_OR_RETURN(prefix, replica.log.PrefixBelow(replica.log.local_start_offset()));
     }
     result.offset = prefix.end_offset.value();

@@ -1,10 +1,12 @@
 // Lets a follower of a tiered topic begin its local log in the middle of the partition (KIP-405, KIP-1023).
 //
-// The follower needs the log start offset, the leader epochs and the producer state up to that point, which
-// together form a storage::RemotePrefix. It gets them from its leader, so that a replica can be rebuilt while
-// the store is down. It sends ListOffsets with kStartingStateFormat in the tagged field `history_format`, and
-// the leader responds in `history`. The timestamp -2 selects the leader's local start offset, and -1 also
-// skips the local segments that have been uploaded.
+// The follower needs the log start offset, the leader epochs and the producer state up to that point. This
+// "starting state" is a storage::RemotePrefix. The follower gets it from its leader, so that a replica can be
+// recreated even while the object store is down.
+//
+// The follower sends ListOffsets with kStartingStateFormat in the tagged field `history_format`, and the
+// leader responds in `history`. With the timestamp -2, the follower starts at the leader's local start
+// offset. With -1, it also skips the leader's local segments that have been uploaded.
 #pragma once
 
 #include <string_view>
@@ -16,19 +18,23 @@
 namespace dohle::replica {
 
 inline constexpr std::string_view kStartingStateFormat = "starting-state-1";
-// The leader lets a follower copy a tail of up to this size, which is quicker than an upload.
+// If at most this many bytes of the leader's log have not been uploaded, a new follower copies them from the
+// leader. That is quicker than waiting for their upload.
 inline constexpr uint64_t kMaxCopiedTailBytes = 1 << 20;
 inline constexpr int64_t kMaxUploadWaitMs = 30'000;
 inline constexpr int64_t kMaxVerificationStallMs = 10'000;
 
-// Responds to one partition of such a request on the leader. The caller has checked that the client has
-// CLUSTER_ACTION.
+// Handles one partition of a follower's ListOffsets request for a starting state. It runs on the leader. The
+// caller must have checked that the client has CLUSTER_ACTION.
 //
-// For the timestamp -1, the leader rolls a larger tail, provided that uploads work and enough replicas are in
-// sync. It then responds with OFFSET_NOT_AVAILABLE until the tail is uploaded, but for at most
-// kMaxUploadWaitMs. It responds in the same way while it verifies the objects of its uploaded segments, because the
-// follower may replace this replica. The follower copies the segments whose verification has failed, or has not
-// advanced for kMaxVerificationStallMs.
+// If the follower asks to skip the uploaded segments (timestamp -1), the leader responds with
+// OFFSET_NOT_AVAILABLE in two situations:
+// - More than kMaxCopiedTailBytes have not been uploaded. If uploads work and enough replicas are in sync,
+//   the leader rolls its active segment, and lets the follower wait for the upload for at most
+//   kMaxUploadWaitMs.
+// - The leader is verifying the uploaded objects, which it does because the follower may replace this
+//   replica. If the verification fails or makes no progress for kMaxVerificationStallMs, the follower copies
+//   the unverified segments from the leader.
 //
 // The follower repeats its request, so the function itself never waits. `now_ms` is the wall time.
 env::Task<kafka::ListOffsetsResponse::ListOffsetsPartitionResponse> ProvideStartingState(

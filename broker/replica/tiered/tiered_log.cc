@@ -18,7 +18,8 @@ env::Task<Status> DownloadInto(storage::SegmentImport& segment, const LocalLog& 
   PacedWriter writer(local.pacer());
   while (!segment.complete()) {
     const StatusOr<std::string> bytes = co_await recalled.read();
-    // A failure of the store must not be taken for one of the local disk, so its payloads are removed.
+    // The status is copied without its payloads, so that a failure of the object store is not mistaken for a
+    // failure of the local disk.
     if (!bytes.ok()) co_return Status(bytes.status().code(), bytes.status().message());
     if (bytes->empty()) break;
     DOHLE_CO_RETURN_IF_ERROR(local.ClaimSpace(storage::SpaceUse::kRecall, bytes->size()));
@@ -136,7 +137,8 @@ env::Task<std::optional<Offset>> FindReusedOffset(Partition& partition, storage:
   };
   const storage::TimestampSearch::Result newer = co_await OnIoThread(local.pool(), search);
   if (!newer.ok() || !newer->has_value()) co_return std::nullopt;
-  // A node starts a new epoch after a rollback, so the histories part at the start of an epoch.
+  // A node always starts a new leader epoch after its data was replaced by an older copy. The two histories
+  // therefore diverge at the start of the epoch that contains the newer record.
   const auto earlier = storage::EpochsBetween(epochs, from, (*newer)->offset + 1);
   co_return earlier.empty() ? from : earlier.back().start_offset;
 }
@@ -187,7 +189,8 @@ env::Task<Status> PrependSegment(Partition& partition, RecalledSegment recalled,
     if (local.directory_id() != directory)
       return MakeStatus(StatusCode::kAborted, "{} has moved to another log directory",
                         ToString(local.name()));
-    // The partition must see a device failure, so that it takes the log directory offline.
+    // The error of the download is returned through Inspect(), so that the partition takes the log directory
+    // offline after a device failure.
     DOHLE_RETURN_IF_ERROR(downloaded);
     if (recalled.gaps_expected && !local.cleaned_to()) local.OnCompaction(Offset(0));
     // A move between log directories starts again, because its copy would lack the new segment.

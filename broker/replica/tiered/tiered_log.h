@@ -38,18 +38,19 @@ struct ObservedLog {
   Offset last_stable{0};
   Offset high_watermark{0};
   Offset log_end{0};
-  // False if the replica has lost several files, and with them the leader epochs at its log start. The
-  // archive must then be neither trimmed nor truncated to match this replica. RecordArchivedRange() restores
-  // lost epochs.
+  // False if the replica has lost files, and no longer knows the leader epochs at its log start offset. The
+  // caller must then not delete records from the object store to make it match this replica.
+  // RecordArchivedRange() restores the lost epochs.
   bool start_is_certain = true;
-  // The offset below which segments may be dropped, or kNoOffset if it is unknown.
+  // The offset up to which the object store is known to have the same records as this replica, so that the
+  // local segments below it may be dropped. It is kNoOffset if it is unknown.
   Offset agreed_end = kNoOffset;
   bool attached = false;                    // True if a remote log is attached.
   std::vector<storage::EpochStart> epochs;  // They begin at `log_start`.
   // The last segment is the active one. The first one can begin below `local_start`.
   std::vector<ObservedSegment> segments;
-  // The segments from this offset on need not be uploaded yet. ObserveLog() does not set it, because
-  // storage::FirstDelayedOffset() blocks.
+  // The topic's settings delay the upload of the segments from this offset on. ObserveLog() does not set this
+  // field, because computing it with storage::FirstDelayedOffset() blocks.
   Offset delayed_from{INT64_MAX};
 };
 
@@ -65,11 +66,13 @@ env::Task<StatusOr<ObservedLog>> ObserveLog(Partition& partition);
 env::Task<Status> AttachRemoteLog(Partition& partition, std::shared_ptr<storage::RemoteLog> remote,
                                   std::shared_ptr<storage::UploadListener> listener);
 
-// Exports the records from `from` to the end of their segment, if this broker leads in `leader_epoch`. The
-// export has no bytes if compaction has removed all those records. Returns kOutOfRange if `from` is not in a
-// closed local segment, kUnavailable if the segment ends above the last stable offset, and kDataLoss if the
-// range has known damage. With kNoLeaderEpoch, a follower exports too. If `only_stable` is false, the caller
-// must make sure that it uses only stable records.
+// Prepares the records from `from` to the end of their segment for an upload. This broker must lead in
+// `leader_epoch`, unless that is kNoLeaderEpoch, which also allows a follower. The export has no bytes if
+// compaction has removed all those records. The errors are:
+// - kOutOfRange if `from` is not in a closed local segment.
+// - kDataLoss if the range has known damage.
+// - kUnavailable if the segment ends above the last stable offset. If `only_stable` is false, this check is
+//   skipped, and the caller must make sure that it uses only stable records.
 env::Task<StatusOr<storage::SegmentExport>> ExportSegment(Partition& partition, LeaderEpoch leader_epoch,
                                                           Offset from, bool only_stable = true);
 // Rolls the active segment of a leader or a follower if it has records below `offset`. `now_ms` is the wall time.
@@ -77,17 +80,22 @@ env::Task<Status> CloseSegmentsBelow(Partition& partition, Offset offset, int64_
 // Reports that an export had invalid batches, so that the replica verifies and repairs its log.
 env::Task<void> ReportDamagedExport(Partition& partition);
 
-// Records what a freshly refreshed catalog has of this partition, on a leader or a follower. Returns the new
-// ObservedLog::agreed_end, which is storage::AgreedEnd(). It is kNoOffset if the topic is not tiered, or if
-// the archive is empty or starts above the local start offset. A later truncation lowers the offset, and
-// disabling tiering clears it. A leader should call this after every commit, because ListOffsets and waiting
-// followers use the result.
+// Tells a leader or a follower which of its records are in the object store. `archived` must come from a
+// catalog that has just been refreshed. A leader should call this after every commit to the catalog, because
+// ListOffsets and waiting followers use the result.
+//
+// Returns the new ObservedLog::agreed_end (see storage::AgreedEnd()). It is kNoOffset if the topic is not
+// tiered, or if the archive is empty or starts above the local start offset. A later truncation lowers the
+// offset, and disabling tiering clears it.
 env::Task<StatusOr<Offset>> RecordArchivedRange(Partition& partition, storage::ArchivedRange archived);
 
-// Returns the offset from which the local records differ from `archived` despite equal leader epochs, or nothing. That
-// happens if the replica and the metadata were both replaced by older copies, and have used an epoch again. The evidence
-// is a local record that is newer than all archived ones. A replica that cannot be read provides none. Neither does one
-// that was compacted, because another replica may have removed a record from the future before it uploaded the chunk.
+// Detects local records that differ from the archived ones although they have the same offsets and leader
+// epochs. That happens if both the replica and the metadata were replaced by older copies, and a leader epoch
+// was then used again. Returns the offset from which the records differ, or nothing.
+//
+// The function looks for a local record in the archived range whose timestamp is newer than all archived
+// ones. It returns nothing if the log cannot be read. It also returns nothing for a compacted log, because
+// another replica may have removed a record with a future timestamp before it uploaded the range.
 env::Task<std::optional<Offset>> FindReusedOffset(Partition& partition, storage::ArchivedRange archived);
 
 // Raises the log start offset to `offset` if this broker leads in `leader_epoch`. The followers adopt it with
@@ -98,9 +106,9 @@ env::Task<Status> RaiseLogStart(Partition& partition, LeaderEpoch leader_epoch, 
 // tiered, or if the local start offset has changed.
 env::Task<Status> ForgetRemoteRecords(Partition& partition, Offset local_start);
 
-// Drops the segments that local retention has expired, and removes their files at once. Only the periodic
-// retention check also rolls an expired active segment, because each upload could otherwise cause the next
-// one. `now_ms` is the wall time.
+// Drops the segments that local retention has expired, and removes their files at once. `now_ms` is the wall
+// time. Unlike the periodic retention check, this function does not roll an expired active segment. Each
+// upload could otherwise cause a roll, and thus the next upload.
 env::Task<Status> ApplyLocalRetention(Partition& partition, int64_t now_ms);
 
 // Remote records that directly precede the local ones.
