@@ -17,7 +17,8 @@ namespace {
 
 using metadata::ConfigResourceType;
 
-// The format is this version, whether secrets are omitted, the topics, and then framed metadata records.
+// The encoded metadata consists of this version, a flag that indicates whether secrets are omitted, the list
+// of topics, and a list of framed metadata records.
 constexpr int16_t kArchivedMetadataVersion = 1;
 constexpr int32_t kMaxArchivedPartitions = 1'000'000;
 
@@ -48,7 +49,8 @@ bool IsArchivedRecord(std::string_view framed, bool with_secrets) {
   }
 }
 
-// A reassignment counts with its target, so that its temporary replicas are not restored.
+// Returns the highest replication factor of the topic's partitions. A partition that is being reassigned
+// counts with its target replicas, so that a restore does not recreate the replicas that were being removed.
 int16_t TargetReplicationFactor(const metadata::TopicImage& topic) {
   int64_t factor = 1;
   for (const auto& [index, partition] : topic.partitions)
@@ -73,7 +75,8 @@ std::vector<std::string> ArchivedRecords(const metadata::MetadataImage& image, b
   metadata::WriteImage(kept, [&](std::string framed) {
     if (IsArchivedRecord(framed, with_secrets)) records.push_back(std::move(framed));
   });
-  // The order within an image depends on its history.
+  // Sort the records, so that equal metadata yields equal bytes. Their order in an image depends on its
+  // history.
   std::ranges::sort(records);
   return records;
 }

@@ -23,7 +23,8 @@ struct ArchivedTopic {
 struct ArchivedMetadata {
   bool secrets_omitted = false;
   std::map<std::string, ArchivedTopic, std::less<>> topics;
-  metadata::MetadataImage image;  // It has neither nodes nor topics, but it has the settings of the topics.
+  // The remaining metadata. The image has no nodes and no topics, but it does have the topics' settings.
+  metadata::MetadataImage image;
 };
 
 // Equal metadata yields equal bytes, on every node. Unless `with_secrets` is true, the result lacks SCRAM
@@ -33,8 +34,10 @@ std::string EncodeArchivedMetadata(const metadata::MetadataImage& image, bool wi
 // Returns kDataLoss if `bytes` are malformed. It is safe for untrusted input.
 StatusOr<ArchivedMetadata> DecodeArchivedMetadata(std::string_view bytes);
 
-// Returns false only if both images have the same archived form. It takes constant time. If it returns true,
-// as it does after an election, compare the encoded bytes. `before` must have been kept unchanged.
+// Checks cheaply whether the metadata must be encoded again. Returns false only if EncodeArchivedMetadata()
+// would produce the same bytes for both images. A result of true can be a false alarm, for example after a
+// leader election, so the caller must then compare the encoded bytes. The call takes constant time. `before`
+// must not have been modified since it was taken.
 bool ArchivedMetadataMayDiffer(const metadata::MetadataImage& before, const metadata::MetadataImage& after);
 
 }  // namespace dohle::archive

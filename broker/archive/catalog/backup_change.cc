@@ -11,7 +11,8 @@
 namespace dohle::archive {
 namespace {
 
-// Checks the offsets of `log` and `extents`, which follow `verified`.
+// Checks that the extents in `verified`, followed by those in `extents`, cover the offsets of `log` without a
+// gap. The extents in `verified` are already known to be consecutive.
 Status CheckBackup(const BackupLog& log, std::span<const Extent> verified, std::span<const Extent> extents) {
   const Offset from = std::max(log.start_offset, log.chunks_end);
   bool valid = std::min(log.start_offset, log.chunks_end) >= Offset(0) && from <= log.end_offset;
@@ -29,7 +30,8 @@ Status CheckBackup(const BackupLog& log, std::span<const Extent> verified, std::
   return InvalidArgumentError("The extents of the backup do not match its offsets.");
 }
 
-// Returns `older` and the extents of `change` in order, without the replaced ones and those outside the offsets.
+// Merges the existing extents `older` with the new extents of `change`, and returns them in offset order. The
+// result omits the old extents that a new one overlaps, and all extents outside the offsets of `change`.
 std::vector<Extent> MergeExtents(std::span<const Extent> older, const BackupChange& change) {
   std::vector<Extent> merged;
   auto next = older.begin();
@@ -47,7 +49,8 @@ std::vector<Extent> MergeExtents(std::span<const Extent> older, const BackupChan
   return merged;
 }
 
-// The result belongs to `catalog` alone, and is null for a new backup.
+// Returns the entry of `catalog` that holds the partition's backup, and adds a null entry if there is none.
+// No copy of the catalog shares the entry, so the caller may assign to it.
 std::shared_ptr<const BackupLog>& BackupSlot(Catalog& catalog, const PartitionId& partition) {
   if (!catalog.backups.Contains(partition.topic_id)) catalog.backups.Set(partition.topic_id, {});
   Catalog::BackupPartitions& partitions = *catalog.backups.FindMutable(partition.topic_id);
@@ -75,7 +78,8 @@ std::set<PackId> PacksOf(const Catalog& catalog) {
   return packs;
 }
 
-// An append does not check the older extents again, because a restore replays hundreds for each partition.
+// A restore replays hundreds of appends for each partition. To keep that fast, this function validates only
+// the extents from the first changed one on.
 Status ApplyBackupChange(Catalog& catalog, const BackupChange& change, OwnBackups* own) {
   std::shared_ptr<const BackupLog> before = catalog.FindBackup(change.partition);
   if (before == nullptr) before = std::make_shared<BackupLog>();

@@ -1,4 +1,6 @@
-// Changes the backups in a catalog, and relates the packs in a listing to it. The functions are pure.
+// Applies changes to the partition backups in a catalog. It also helps to find out whether the catalog refers
+// to a pack (an object with backed-up batches) that a listing of the bucket has shown. The functions are
+// pure.
 #pragma once
 
 #include <map>
@@ -16,16 +18,20 @@ inline constexpr std::string_view kPackPrefix = "packs/";
 // Reverses PackKey(). Returns nothing for a key that PackKey() cannot have produced.
 std::optional<PackId> ParsePackKey(std::string_view key);
 
-// Returns the packs of all backups and of the last point's metadata.
+// Returns the ids of all pack objects that `catalog` refers to, either for a partition's backup or for the
+// metadata of the last restore point.
 std::set<PackId> PacksOf(const Catalog& catalog);
 
-// The backups that one replay has created, and that it may therefore change in place. That saves a copy of all extents
-// for each of the hundreds of appends to a partition. Its catalog must not be copied until the replay has ended.
+// An optimization for callers that replay many journal commits in a row. The map holds the BackupLogs that
+// the replay itself has created, which ApplyBackupChange() may modify in place. Otherwise each of the
+// hundreds of appends to a partition would copy its whole list of extents. The caller must not copy the
+// catalog until the replay has ended, because the copy would share these logs.
 using OwnBackups = std::map<PartitionId, std::shared_ptr<BackupLog>>;
 
-// Applies `change` as a part of the commit `catalog.sequence`. Returns kAborted if the change is based on another
-// state of the log, and kInvalidArgument if the result has a gap or does not end exactly at the end offset. After an
-// error, the catalog is unchanged. `own` may be null.
+// Applies `change` to `catalog`, as a part of the journal commit whose number is `catalog.sequence`. Returns
+// kAborted if the partition's backup has changed since the leader planned `change`. Returns kInvalidArgument
+// if the resulting extents would have a gap, or would not end exactly at `change.end_offset`. After an error,
+// the catalog is unchanged. `own` may be null.
 Status ApplyBackupChange(Catalog& catalog, const BackupChange& change, OwnBackups* own = nullptr);
 
 // Adds or replaces a whole backup. Returns kInvalidArgument if it is inconsistent.

@@ -1,6 +1,6 @@
-// The catalog states which objects hold which records. An upload counts only when the catalog names it. The
-// active controller records every change in a journal in the object store, and each broker keeps a copy in
-// memory.
+// The catalog states which objects in the bucket hold which records. An uploaded object becomes a part of the
+// archive only when the catalog refers to it. The active controller records every change of the catalog in a
+// journal in the object store, and each broker keeps a copy of the catalog in memory.
 //
 // These types are plain values, and the functions are pure.
 #pragma once
@@ -23,10 +23,11 @@ namespace dohle::archive {
 // Describes one object, which holds consecutive batches of one partition, followed by a footer.
 struct Chunk {
   Offset base_offset{0};
-  // It is exclusive. After a truncation, the object has further batches, which are invalid.
+  // The exclusive end of the valid records. If the archive was truncated within this chunk, the object still
+  // has batches beyond this offset, which must be ignored.
   Offset end_offset{0};
-  // The sequence of the leader's catalog when the upload began. Garbage collection uses it as the object's
-  // age.
+  // The last journal commit that the leader knew when it began the upload. Garbage collection uses this
+  // number as the age of the object.
   int64_t sequence = 0;
   uint64_t nonce = 0;             // A random number, which gives each attempt to upload its own key.
   int64_t max_timestamp_ms = -1;  // The greatest timestamp in the object, or -1 if its records have none.
@@ -50,40 +51,44 @@ struct ArchivedLog {
 
   int64_t sequence = -1;   // The commit that last changed this log.
   Offset start_offset{0};  // It is within the first chunk, if there is one.
-  // The highest end offset that this log has ever had. Records below it can only be absent because a leader
-  // removed them deliberately. A replica that relies on records above it has evidence that the archive is
-  // incomplete.
+  // The highest end offset that this log has ever had. If the archive lacks records below this offset, a
+  // leader has removed them deliberately. If a replica has dropped local records above this offset, the
+  // archive must have lost them.
   Offset highest_end_offset{0};
   uint64_t size_bytes = 0;                  // The sum of the chunks' `record_bytes`.
   std::vector<Chunk> chunks;                // Each chunk begins where the previous one ends.
   std::vector<storage::EpochStart> epochs;  // The leader epochs of the archived records.
-  // The chunks that a truncation has removed or shortened, as they were before it, and sorted by base offset.
-  // No client can read them, but their objects are kept, because they may hold the only copy of records.
+  // The chunks that a truncation has removed from `chunks` or shortened, with their original offsets, and
+  // sorted by base offset. No client can read the truncated records. The objects are nevertheless kept,
+  // because they may hold the only copy of those records.
   std::vector<Chunk> set_aside;
 
   friend bool operator==(const ArchivedLog&, const ArchivedLog&) = default;
 };
 
-// A change that the leader of a partition proposes. The optional steps are applied in the order of their
-// declaration.
+// A change of a partition's ArchivedLog, which the partition's leader proposes. It consists of several
+// optional steps, which are applied in the order in which they are declared below.
 struct LogChange {
   PartitionId partition;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   // The ArchivedLog::sequence on which the leader has based the change, or -1 if the catalog had no such log.
   int64_t expected_sequence = -1;
-  // Removes the records from this offset on, because an unclean election has replaced them, or because the
-  // topic is no longer tiered. It also lowers a start offset that is higher.
+  // Removes the archived records from this offset on, because an unclean election has replaced them, or
+  // because the topic is no longer tiered. If the archived log starts above this offset, its start offset is
+  // lowered to this offset.
   std::optional<Offset> truncate_to;
   bool set_aside = false;  // If it is true, the truncation adds its chunks to ArchivedLog::set_aside.
   // Removes the records below this offset, which may be beyond the end.
   std::optional<Offset> advance_start_to;
-  // Adds a chunk, which must begin at the end offset. If no chunk remains, it may begin anywhere, and sets
-  // the start.
+  // Appends this chunk, which must begin at the end offset of the archived log. If the log has no chunks
+  // after the steps above, the new chunk may begin at any offset, which becomes the start offset of the log.
   std::optional<Chunk> append;
   std::vector<storage::EpochStart> epochs;  // The leader epochs of the records in `append`.
   std::vector<uint64_t> release;            // The nonces of the chunks to remove from ArchivedLog::set_aside.
-  // The nonce of an unusable chunk. If it is set, `append` replaces the last or all records of that chunk, and the
-  // other steps and `expected_sequence` are ignored. Any replica may propose this, because no record changes.
+  // This is set when a replica has uploaded the records of a missing or damaged chunk again, and holds the
+  // nonce of that old chunk. `append` then replaces the whole old chunk or its last part. The other steps and
+  // `expected_sequence` are ignored. A follower may propose such a change too, because the records stay the
+  // same.
   std::optional<uint64_t> replaces;
 };
 
@@ -95,7 +100,8 @@ struct StoredObject {
 
   PartitionId partition;  // It is only set for a chunk.
   std::optional<Chunk> chunk;
-  // The needed parts of a pack, sorted by position. A pack has at least one, and a chunk has none.
+  // For a pack, the byte ranges that the catalog refers to, sorted by position. There is at least one. For a
+  // chunk, the list is empty.
   std::vector<PackRange> ranges;
 };
 
@@ -123,9 +129,11 @@ struct Catalog {
   int64_t sequence = -1;  // The last commit of the journal that has been applied.
   metadata::PersistentMap<TopicId, Partitions> topics;
   metadata::PersistentMap<TopicId, BackupPartitions> backups;
-  // The last restore point, or null. This catalog describes that point only if their sequences are equal.
+  // The last restore point, or null. If its sequence is lower than `sequence`, the catalog has changed since,
+  // and no longer shows the state at that restore point.
   std::shared_ptr<const RestorePoint> point;
-  // The unusable objects that this catalog or a point in the window needs. It is null if there are none.
+  // The missing or unreadable objects that this catalog, or any restore point that is still kept, refers to.
+  // The pointer is null if there are none.
   std::shared_ptr<const UnusableObjects> unusable;
 };
 

@@ -21,19 +21,23 @@ class CatalogClient {
   // Returns a catalog with every change that was committed before the call. Concurrent calls share a request.
   // It fails within a bounded time if no controller has loaded the journal, and the error then explains why.
   virtual env::Task<StatusOr<std::shared_ptr<const Catalog>>> Refresh() = 0;
-  // Commits `change`, and returns when Current() includes it. Concurrent changes share a commit. Returns
-  // kAborted if the leader epoch, the expected sequence or the chunk is out of date. After any error, the
-  // change may nevertheless have been committed, so the caller plans again from a refreshed catalog, and
-  // never deletes the object. Returns kFailedPrecondition if the controller's bucket lacks the chunk, and
-  // kUnauthenticated if the controller cannot decrypt it.
+  // Asks the controller to commit `change`, and returns when Current() includes it. Concurrent changes share
+  // a journal commit. Returns kAborted if the leader epoch, the expected sequence or the chunk is out of
+  // date. Returns kFailedPrecondition if the controller's bucket lacks the chunk, and kUnauthenticated if the
+  // controller cannot decrypt it.
+  //
+  // After any error, the change may nevertheless have been committed. The caller must therefore plan again
+  // from a refreshed catalog, and must never delete the uploaded object.
   virtual env::Task<Status> Commit(LogChange change) = 0;
   // Succeeds if the controller can read the first byte of `pack`, and otherwise fails like Commit().
   virtual env::Task<Status> CheckUpload(PackId) { co_return OkStatus(); }
-  // Reports whether a partition that this broker leads relies on records that the catalog lacks. The
-  // controller deletes no object in that case, because the journal may have lost the commit that named it.
+  // Tells the controller whether any partition that this broker leads has remote records that the catalog
+  // lacks. While that is so, the controller deletes no objects. The journal may have lost a commit, in which
+  // case an object that looks unreferenced holds those records.
   virtual void SetRecordsMissing(bool missing) = 0;
-  // Asks the controller to check a chunk or a pack that this broker could not use. The request can be lost, so the
-  // caller repeats it with each failure. A confirmed suspicion appears in Catalog::unusable.
+  // Asks the controller to check a chunk or a pack that this broker could not read. The request can be lost,
+  // so the caller repeats it after each failed read. If the controller finds the object missing or unreadable
+  // too, it adds the object to Catalog::unusable.
   virtual void Suspect(PackId) {}
   // Returns the health that the active controller last reported. The client asks for it once a second.
   virtual ArchiveHealth Health() const = 0;

@@ -10,14 +10,15 @@ namespace dohle::archive {
 // The values are sent between nodes, so new ones must be appended.
 enum class ArchiveProblem : int8_t {
   kNone,
-  kUnknown,        // No controller has responded, or the controller is still loading the journal.
-  kUnreachable,    // Requests to the store fail or time out.
-  kAccessDenied,   // The credentials are missing, wrong or insufficient.
-  kBucketMissing,  // The bucket does not exist, or the endpoint, the region or the authority is wrong.
-  kForeignOwner,   // Another cluster, or a copy of this one, owns the archive.
-  kWrongArchive,   // The bucket lacks the archive that the cluster's metadata names.
-  kDamaged,        // A necessary object of the journal is missing or unreadable.
-  kUnsafeStore,    // The store ignores conditional writes, so it cannot fence a stale writer.
+  kUnknown,       // No controller has responded, or the controller is still loading the journal.
+  kUnreachable,   // Requests to the store fail or time out.
+  kAccessDenied,  // The credentials are missing, wrong or insufficient.
+  // The bucket does not exist, or the endpoint, the region or the certificate authority is wrong.
+  kBucketMissing,
+  kForeignOwner,  // Another cluster, or a copy of this one, owns the archive.
+  kWrongArchive,  // The bucket lacks the archive that the cluster's metadata names.
+  kDamaged,       // A necessary object of the journal is missing or unreadable.
+  kUnsafeStore,   // The store ignores conditional writes, so it cannot fence a stale writer.
 };
 
 // The names of the problems in metrics and conditions, in the order of their values.

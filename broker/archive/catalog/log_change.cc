@@ -42,8 +42,9 @@ void TruncateLog(ArchivedLog& log, Offset end, bool set_aside) {
   DOHLE_CHECK(log.start_offset <= log.end_offset() && log.end_offset() <= end);
 }
 
-// Replicas roll their segments at different offsets. A replacement therefore covers the end of the old chunk, which
-// keeps its key and remains for the records before it.
+// Replaces the unusable chunk that has `nonce` with `chunk`, which a replica has uploaded again. Replicas
+// roll their segments at different offsets, so the new chunk may cover only the last part of the old one. In
+// that case the old chunk is shortened, keeps its key, and stays in the log for the earlier records.
 Status ReplaceChunk(ArchivedLog& log, uint64_t nonce, const Chunk& chunk) {
   const auto old = std::ranges::lower_bound(log.chunks, chunk.end_offset, {}, &Chunk::end_offset);
   if (old == log.chunks.end() || old->nonce != nonce || old->end_offset != chunk.end_offset ||

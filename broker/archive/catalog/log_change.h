@@ -1,4 +1,5 @@
-// Changes a catalog, and relates the objects in a listing to it. The functions are pure.
+// Applies changes to the archived logs in a catalog. It also helps to find out whether the catalog refers to
+// a chunk that a listing of the bucket has shown. The functions are pure.
 #pragma once
 
 #include <optional>
@@ -24,9 +25,9 @@ std::optional<ChunkName> ParseChunkKey(std::string_view key);
 // Returns whether `catalog` refers to the object.
 bool RefersTo(const Catalog& catalog, const ChunkName& name);
 
-// Applies `change` as a part of the commit `catalog.sequence`. Returns kAborted if the change is based on
-// another state of the log, and kInvalidArgument if it is malformed. After an error, the catalog is
-// unchanged.
+// Applies `change` to `catalog`, as a part of the journal commit whose number is `catalog.sequence`. Returns
+// kAborted if the partition's archived log has changed since the leader planned `change`, and
+// kInvalidArgument if the change is malformed. After an error, the catalog is unchanged.
 Status ApplyChange(Catalog& catalog, const LogChange& change);
 
 // Adds or replaces a whole log, and computes its size. Returns kInvalidArgument if the log is inconsistent.

@@ -18,12 +18,14 @@ std::optional<backup::ClusterRestore> ClusterRestoreOf(const metadata::MetadataI
 // Returns whether the cluster is being restored and has not reached `phase`.
 bool IsRestoreBefore(const metadata::MetadataImage& image, RestorePhase phase);
 
-// Returns nothing unless `topic` is being restored. With kRestoreResultProperty, it returns a completed restore.
+// Returns the description of the running restore of `topic`, or nothing if the topic is not being restored.
+// If `property` is kRestoreResultProperty, it returns the topic's completed restore instead.
 std::optional<backup::TopicRestore> TopicRestoreOf(const metadata::MetadataImage& image,
                                                    std::string_view topic,
                                                    std::string_view property = kafka::kRestoreSourceProperty);
 
-// Returns the oldest point of the cluster's own archive that a restore is reading. It scans all topics.
+// Returns the sequence of the oldest restore point that a running restore reads from this cluster's own
+// archive, or nothing if there is no such restore. It scans all topics.
 std::optional<int64_t> OldestPointInUse(const metadata::MetadataImage& image);
 
 }  // namespace dohle::archive

@@ -1,6 +1,6 @@
-// Describes the retention and the cleanup policy that a topic without such settings inherits from the brokers. They can
-// stem from the nodes' properties, which the metadata lacks, so a restore point stores them too. The functions are
-// pure.
+// Describes the brokers' default retention and cleanup policy, which apply to topics that do not set their
+// own. These defaults can come from the nodes' properties files, and are then not in the cluster's metadata.
+// A restore point therefore stores them in addition to the metadata. The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,8 @@ namespace dohle::archive {
 struct RetentionDefaults {
   static RetentionDefaults Of(const kafka::TopicSettings& defaults);
 
-  // Changes the values so that they remove no record that `other` keeps. Brokers can have different defaults.
+  // Combines the defaults of two brokers, which can differ. Each value becomes the one that retains more, so
+  // that the result removes no record that either broker would keep.
   void Merge(const RetentionDefaults& other);
   // Returns the values as the settings of a topic.
   metadata::ConfigMap ToSettings() const;
@@ -30,7 +31,8 @@ struct RetentionDefaults {
   int64_t max_compaction_lag_ms = 0;
 };
 
-// The archived metadata holds the defaults as the settings of a topic with an empty name, which cannot exist.
+// Returns `image` with `defaults` added, so that they are archived with the rest of the metadata. They are
+// stored as the settings of a topic with an empty name, which no real topic can have.
 metadata::MetadataImage WithRetentionDefaults(metadata::MetadataImage image,
                                               const RetentionDefaults& defaults);
 // Returns no settings if the archived image has no defaults.

@@ -1,6 +1,10 @@
-// Relates a catalog to the objects that it needs, and keeps track of the unusable ones. An object is in use if the
-// catalog needs it for a log, a backup or the metadata of its last point. The chunks that are set aside and those of
-// stray topics are not in use, because no reader needs them. The functions are pure.
+// Lists the objects that a catalog needs, and keeps track of those that are unusable (missing, short, damaged
+// or undecryptable). The functions are pure.
+//
+// An object is "in use" if the catalog needs it for an archived log, for a backup, or for the metadata of the
+// last restore point. Two kinds of chunks are kept but are not in use, because no reader needs them. These
+// are the chunks that a truncation has set aside, and the chunks of topics that the metadata has lost (see
+// JournalState::stray_topics).
 #pragma once
 
 #include <cstddef>
@@ -12,7 +16,7 @@
 
 namespace dohle::archive {
 
-// Bounds the size of Catalog::unusable. Further findings wait until there is room.
+// The maximum size of Catalog::unusable. While it is full, further unusable objects are not recorded.
 inline constexpr size_t kMaxUnusableObjects = 20'000;
 
 // The changes of Catalog::unusable in one commit.
@@ -23,13 +27,13 @@ struct Findings {
   std::vector<PackId> intact;  // These objects were unusable, and have been restored.
 };
 
-// These functions visit the chunks and the parts of packs that are in use.
+// These functions call `visit` for each chunk, and for each byte range of a pack, that the catalog needs.
 void ForEachChunkInUse(const Catalog& catalog, const std::set<TopicId>& stray_topics,
                        absl::FunctionRef<void(const PartitionId&, const Chunk&)> visit);
 void ForEachRangeInUse(const Catalog& catalog, absl::FunctionRef<void(const PackRange&)> visit);
 
-// Returns the objects in use that `select` accepts, in the order of their ids, but only the first `limit` ones. It
-// visits the whole catalog.
+// Returns the objects that the catalog needs and whose ids `select` accepts, in the order of their ids. If
+// there are more than `limit`, it returns those with the lowest ids. It visits the whole catalog.
 std::vector<StoredObject> ObjectsInUse(const Catalog& catalog, const std::set<TopicId>& stray_topics,
                                        absl::FunctionRef<bool(const PackId&)> select, size_t limit);
 
@@ -39,8 +43,11 @@ bool IsWellFormed(const StoredObject& object);
 // Applies `findings`, whose objects must be well-formed.
 void ApplyFindings(Catalog& catalog, const Findings& findings);
 
-// Completes the commit `catalog.sequence`. It sets the end of the unusable objects that are no longer in use, and
-// forgets those that no point from `window_start` on needs. Only a reset can bring an object back into use.
+// Updates Catalog::unusable after all other changes of the commit `catalog.sequence` have been applied. If
+// the catalog no longer needs an unusable object, the function sets UnusableObject::end. It removes the entry
+// once no restore point from the commit `window_start` on needs the object. `is_reset` is true if the commit
+// has reset the catalog to an earlier restore point, which is the only way in which an object can become
+// needed again.
 void RetireUnusableObjects(Catalog& catalog, const std::set<TopicId>& stray_topics, int64_t window_start,
                            bool is_reset);
 

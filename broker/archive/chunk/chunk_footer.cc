@@ -17,7 +17,8 @@ constexpr int16_t kFooterVersion = 0;
 constexpr size_t kEncodedBlockBytes = 24;
 constexpr size_t kEncodedEpochBytes = 12;
 
-// The reader guarantees that so many elements remain.
+// Reads the length of a list. kafka::Reader refuses a length for which too few bytes remain, so the caller
+// can safely allocate that many elements.
 size_t ReadListLength(kafka::Reader& reader, size_t element_bytes) {
   return static_cast<size_t>(std::max<int64_t>(0, reader.ArrayLength(false, false, element_bytes)));
 }

@@ -1,4 +1,5 @@
-// The format of a chunk. The object consists of three parts, and readers of records never download the last one:
+// Defines the format of a chunk, which is the object that holds one uploaded segment. The object consists of
+// three parts. Readers that only need records never download the last part.
 //
 //   The batches, exactly as in the segment    Chunk::record_bytes
 //   The footer                                Chunk::footer_bytes, with the checksum Chunk::footer_crc
@@ -23,8 +24,9 @@ struct ChunkBlock {
   Offset end_offset{0};  // The offset after the last batch.
   uint32_t end_position = 0;
   int64_t max_timestamp_ms = -1;
-  // The CRC-32C of the object up to `end_position`. A reader continues from the value of the previous block, and
-  // the writer gets the checksum of the whole object without another pass.
+  // The CRC-32C of all bytes of the object up to `end_position`, and not only of this block. To verify a
+  // block, a reader extends the checksum of the previous block. In this way, the writer gets the checksum of
+  // the whole object without reading the batches twice.
   uint32_t crc = 0;
 
   friend bool operator==(const ChunkBlock&, const ChunkBlock&) = default;
@@ -38,14 +40,16 @@ struct ChunkFooter {
 
   PartitionId partition;
   Offset base_offset{0};
-  Offset end_offset{0};        // It is exclusive. After a truncation, the catalog has a lower value.
+  // The exclusive end of the object's records. After a truncation, the catalog's Chunk::end_offset is lower.
+  Offset end_offset{0};
   bool gaps_expected = false;  // True if compaction may have removed batches.
   std::vector<ChunkBlock> blocks;
   std::vector<storage::AbortedTransactionEntry> aborted;  // They are in the order of their markers.
   std::vector<storage::EpochStart> epochs;
   uint32_t snapshot_bytes = 0;
   uint32_t snapshot_crc = 0;
-  // The producer state at `end_offset`, or empty if it is unknown. It is neither encoded nor decoded here.
+  // The producer state at `end_offset`, or empty if it is unknown. The snapshot follows the footer in the
+  // object, so EncodeFooter() and DecodeFooter() ignore this field.
   std::string producer_snapshot;
 
   friend bool operator==(const ChunkFooter&, const ChunkFooter&) = default;
@@ -53,12 +57,14 @@ struct ChunkFooter {
 
 std::string EncodeFooter(const ChunkFooter& footer);
 
-// Decodes the footer of `chunk`. Returns kDataLoss if it is damaged or belongs to another chunk, and kUnimplemented
-// if it has a later version. The blocks of a result are not empty, and cover exactly the chunk's batches.
+// Decodes the footer of `chunk`. Returns kDataLoss if the footer is damaged or belongs to another chunk, and
+// kUnimplemented if it has a later format version. On success, every block has at least one byte, and the
+// blocks together cover exactly the chunk's batches.
 StatusOr<ChunkFooter> DecodeFooter(std::string_view bytes, const PartitionId& partition, const Chunk& chunk);
 
-// Returns true if `bytes` are the content of `block`, which follows `previous`. They then consist of whole batches
-// with plausible headers and ascending offsets. Only the simulation sets `verify_crc` to false.
+// Verifies a downloaded block. `block` is its entry in the footer, and `previous` is the entry before it.
+// Returns true if `bytes` have the expected size and checksum, and consist of whole batches with plausible
+// headers and ascending offsets. Only the simulation sets `verify_crc` to false.
 bool BlockIsIntact(std::string_view bytes, const ChunkBlock& previous, const ChunkBlock& block,
                    bool verify_crc = true);
 

@@ -10,11 +10,13 @@
 
 namespace dohle::archive {
 
-// A block is the smallest unit that a reader can download and verify. Only a single batch can make it larger.
+// The batches of a chunk are grouped into blocks of at most this size. A block is the smallest unit that a
+// reader can download and verify. A batch that is larger than this size forms a block of its own.
 inline constexpr uint32_t kChunkBlockBytes = 256 << 10;
 
 struct PreparedChunk {
-  // The caller sets `sequence`, `nonce` and `upload_time_ms`. The content does not depend on them.
+  // The catalog entry for the object. The caller must still set its `sequence`, `nonce` and `upload_time_ms`,
+  // none of which affects `content`.
   Chunk chunk;
   object_store::ObjectContent content;  // Its CRC-32C is set.
 };
@@ -25,16 +27,17 @@ struct PreparedChunk {
 Status VisitVerifiedBatches(const storage::SegmentExport& segment,
                             absl::FunctionRef<bool(std::string_view)> visit);
 
-// Removes the records from `end` on, which must be above the base offset. It blocks, and fails like
-// VisitVerifiedBatches().
+// Shortens the exported range `segment` so that it ends at the offset `end`, which must be above its base
+// offset. The segment's file is not changed. The function blocks, and fails like VisitVerifiedBatches().
 Status CutExport(storage::SegmentExport& segment, Offset end);
 
 // Reads `segment` once with VisitVerifiedBatches(), and appends a footer.
 StatusOr<PreparedChunk> PrepareChunk(const PartitionId& partition, const storage::SegmentExport& segment,
                                      uint32_t block_bytes = kChunkBlockBytes);
 
-// Returns a chunk of batches without records, which covers [base_offset, end_offset). It replaces records that
-// an unclean election has lost. The range must not be empty, and `epochs` may extend beyond it. It does not block.
+// Returns a chunk that covers [base_offset, end_offset) with batches that have no records. Such a chunk fills
+// the gap in the archive where an unclean election has lost records. The range must not be empty, and
+// `epochs` may extend beyond it. The function does not block.
 PreparedChunk PrepareEmptyChunk(const PartitionId& partition, Offset base_offset, Offset end_offset,
                                 const std::vector<storage::EpochStart>& epochs);
 

@@ -31,7 +31,7 @@ struct ObjectCheck {
     co_return DataLossError("The object {} is truncated.", key);
   }
 
-  // The ranges are sorted, and neighbors share their requests.
+  // Compares each of the sorted `ranges` with its checksum. Ranges that are close together share a download.
   env::Task<Status> CheckRanges(const std::vector<CheckedRange>& ranges) {
     DOHLE_CHECK(!ranges.empty());
     std::string piece;

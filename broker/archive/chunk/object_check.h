@@ -20,8 +20,11 @@ inline bool IndicatesUnusableObject(const Status& status) {
 struct ObjectVerdict {
   bool unusable() const { return IndicatesUnusableObject(status); }
 
-  Status status;  // A missing object yields kDataLoss. An error that is not unusable() proves nothing.
-  // The checksum or the size that was wrong. Damage of the object repeats it, unlike damage of a download.
+  // The result of the check. A missing object yields kDataLoss. If the check has failed but unusable() is
+  // false, for example after a timeout, the state of the object is unknown.
+  Status status;
+  // The wrong checksum or size that the check has found. If the stored object is damaged, every check finds
+  // the same value. If only the download was damaged, the value differs from one check to the next.
   uint64_t evidence = 0;
   uint64_t downloaded_bytes = 0;
 };
@@ -29,18 +32,22 @@ struct ObjectVerdict {
 // Returns the number of bytes that the catalog needs from `object`.
 uint64_t NeededBytes(const StoredObject& object);
 
-// Receives the batches of an object in consecutive pieces, which can end anywhere. Only the verdict confirms them.
+// Receives the batches of an object while the object is being checked. The bytes arrive in consecutive
+// pieces, which can end in the middle of a batch. They are unverified until the check has returned a
+// successful verdict.
 using ChunkVisitor = std::function<env::Task<void>(std::string_view piece)>;
 
-// Makes one attempt to check `object`. A full check compares all needed bytes with their checksums, and buffers a few
-// MiB. Otherwise it reads the last needed byte, which proves the existence, the size and the encryption key.
-// `visit` may be null, and otherwise requires a full check of a chunk or of a single range.
+// Makes one attempt to check `object`. If `full` is true, it compares all bytes that the catalog needs with
+// their checksums, and buffers a few MiB. Otherwise it reads only the last needed byte, which proves that the
+// object exists, is long enough and can be decrypted. `visit` may be null. It may only be set for a full
+// check of a chunk, or of a pack with a single range.
 env::Task<ObjectVerdict> CheckObject(object_store::ObjectStore& store, const StoredObject& object, bool full,
                                      const ChunkVisitor* visit = nullptr);
 
-// Repeats `download`, which reads and checks the object `key`, while it finds damage. A transfer can be damaged
-// although the object is intact, so only three attempts with the same status and evidence prove damage. If they
-// differ, the status is kUnavailable. Any other result, including kNotFound, is returned at once.
+// Distinguishes a damaged object from a damaged transfer. `download` must read and check the object `key`,
+// and is called up to three times while it reports damage. If all three attempts have the same status and
+// evidence, the object is damaged, and that verdict is returned. If they differ, the status is kUnavailable.
+// Any other result, including success and kNotFound, is returned at once.
 env::Task<ObjectVerdict> ConfirmDamage(std::string_view key,
                                        absl::FunctionRef<env::Task<ObjectVerdict>()> download);
 
