@@ -1,6 +1,8 @@
-// Runs the journal for one term of the active controller. It takes the journal over, commits the leaders'
-// changes, removes the logs of deleted topics, and serves the catalog. It performs the I/O for the
-// decisions of JournalTerm. All methods must run on the first executor.
+// Runs the journal, which is the log of the catalog's changes in the bucket, for one term of the active
+// controller. It takes the journal over from the previous controller, commits the changes that partition
+// leaders propose, removes the archived logs of deleted topics, and sends the catalog to the brokers.
+// JournalTerm makes the decisions, and this class performs the I/O. All methods must run on the first
+// executor.
 #pragma once
 
 #include <functional>
@@ -35,8 +37,9 @@ class ActiveJournal {
         replay_checker_(options, store, writer_, env.clock),
         checker_(options, store, writer_, replay_checker_, env) {}
 
-  // The owner runs all loops. The second one writes checkpoints and collects garbage, and the third one checks
-  // objects, so that commits never wait for that.
+  // The owner must run all three loops concurrently. CommitLoop() writes the commits. MaintenanceLoop()
+  // writes checkpoints and collects garbage, and CheckLoop() verifies stored objects. They are separate so
+  // that commits never wait for the slower work.
   env::Task<void> CommitLoop();
   env::Task<void> MaintenanceLoop();
   env::Task<void> CheckLoop();
@@ -66,18 +69,21 @@ class ActiveJournal {
   metadata::ImagePtr image() const { return log_.cache().Current(); }
   ArchiveHealth Health() const;
 
-  // Commits a record to the metadata log, which proves that no successor had been elected when the call
-  // began. That record stores `anchor` unless it is null.
+  // Commits a record to the metadata log. Success proves that no other controller had been elected when the
+  // call began. If `anchor` is not null, the write stores it in the cluster's settings. Otherwise the record
+  // is a no-op.
   env::Task<Status> ConfirmLeadership(const ArchiveAnchor* anchor = nullptr);
   env::Task<Status> StageTakeover();
   env::Task<Status> TakeOver();
   // Returns the header of the next commit.
   CommitHeader NextHeader() const;
-  // Stages a commit if the waiting proposals, deleted topics or the window need one.
+  // Prepares the next commit in `writer_`, if there is anything to commit. That can be a waiting proposal,
+  // the removal of a deleted topic, newly found damage, or a change of the range of kept restore points.
   env::Task<Status> StageProposals();
   // Writes one commit, or else checks the store if that is due.
   env::Task<Status> CommitOrProbe();
-  // Updates the health after an attempt that started at `began`, and backs off after a failure.
+  // Records the result of one iteration of `loop`, which started at `began`. It updates the archive's health,
+  // and sleeps for the backoff if the iteration has failed.
   env::Task<void> RecordAttempt(Loop loop, Status status, env::MonotonicTime began);
   bool MayDelete(const PartitionId* partition) const;
 

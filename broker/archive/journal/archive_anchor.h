@@ -1,9 +1,12 @@
-// The anchor is the record in the cluster's metadata that names its archive. A controller may continue a journal
-// only if the anchor names that journal and accounts for its last writer.
+// The anchor is a record in the cluster's metadata that identifies the cluster's archive, and the last
+// controller that was allowed to write to it. The anchor keeps a cluster from writing to the archive of
+// another cluster, even if one of them was started from a copy of the other's volumes. A controller may
+// continue a journal only if the anchor has the id of that journal, and if the journal's last commit can have
+// come from the controller in the anchor or from an earlier one.
 //
-// The current epoch and offset of the metadata prove nothing, because any cluster reaches them if it runs long
-// enough. The anchor therefore holds their values for the last controller that was allowed to write. These values do
-// not grow while a cluster is refused.
+// It would not suffice to compare the last commit with the current epoch and offset of the metadata log,
+// because any cluster reaches those numbers if it runs long enough. The anchor therefore holds the numbers of
+// the last controller that was allowed to write. They do not grow while a cluster is denied the archive.
 //
 // The functions are pure.
 #pragma once
@@ -18,9 +21,11 @@
 
 namespace dohle::archive {
 
-// This setting holds the id of a confirmed anchor and nothing else, so that an administrator can set or remove it.
+// This cluster setting holds only the id of the archive, so that an administrator can set or remove it by
+// hand. The controller sets it once the cluster's first commit is durable.
 inline constexpr std::string_view kArchiveIdProperty = "dohle.object.storage.archive.id";
-// This setting holds the whole anchor as a DohleArchiveAnchor. It counts only while it agrees with kArchiveIdProperty.
+// This cluster setting holds the whole anchor, encoded as a DohleArchiveAnchor. It is ignored if an
+// administrator has since removed kArchiveIdProperty or has set it to another id.
 inline constexpr std::string_view kArchiveWriterProperty = "dohle.object.storage.archive.writer";
 
 // The period in which one node is the active controller.
@@ -35,9 +40,11 @@ struct ArchiveAnchor {
   bool confirmed = false;
   // The epoch of the last controller that was allowed to write. It is absent if an administrator has set the id.
   std::optional<LeaderEpoch> writer_epoch;
-  // The end of that controller's metadata. It is absent until a successor has recorded it.
+  // The end offset of the metadata log when the term of the controller with `writer_epoch` ended. It is
+  // absent until a later controller has recorded it.
   std::optional<Offset> writer_end;
-  // The URL of the last writer, if it is known. It only serves as advice, because an archive may be moved.
+  // The URL at which the archive was last written, if it is known. It is only used for advice in error
+  // messages, because an archive may be moved to another URL.
   std::string url;
 
   friend bool operator==(const ArchiveAnchor&, const ArchiveAnchor&) = default;
@@ -48,14 +55,16 @@ ArchiveAnchor AnchorOf(const metadata::MetadataImage& image);
 // Returns the value of kArchiveWriterProperty for `anchor`, whose id must not be empty.
 std::string EncodeAnchor(const ArchiveAnchor& anchor);
 
-// Returns the id of a confirmed anchor, and otherwise an empty string.
+// Returns the id of the cluster's archive if its first commit is known to be durable, and otherwise an empty
+// string.
 std::string AnchoredArchiveId(const metadata::MetadataImage& image);
 
-// Returns `anchor` with the end of its writer's term, which has ended before `term`.
+// Returns `anchor` with `writer_end` filled in, unless it is already set. `term` is the term of the calling
+// controller. The last writer's term has ended before it, so the start offset of `term` is used.
 ArchiveAnchor WithEndOfWriter(ArchiveAnchor anchor, ControllerTerm term);
 
-// Returns whether a predecessor in this cluster's metadata can have written `commit`. `anchor` must be a result of
-// WithEndOfWriter().
+// Returns true if an earlier controller of this cluster can have written `commit`, because the commit's epoch
+// and metadata offset do not exceed those in `anchor`. `anchor` must be a result of WithEndOfWriter().
 bool AccountsFor(const ArchiveAnchor& anchor, const CommitHeader& commit);
 
 }  // namespace dohle::archive

@@ -11,15 +11,18 @@
 namespace dohle::archive {
 
 inline constexpr size_t kCatalogPageBytes = 1 << 20;
-// Brokers poll every second, so only a broker that was cut off lacks older commits.
+// The feed keeps commits for this long. Brokers poll every second, so only a broker that was cut off from the
+// controller needs older commits. Such a broker downloads a checkpoint instead.
 inline constexpr int64_t kCatalogFeedAgeMs = 300'000;
 
 class CatalogFeed {
  public:
-  // Adds the next commit, and drops those beyond kCatalogPageBytes or kCatalogFeedAgeMs. At least one must be
-  // added before Fill() is called.
+  // Adds the next commit. It drops the oldest commits while the total size exceeds kCatalogPageBytes, or
+  // while they are older than kCatalogFeedAgeMs. At least one commit must be added before Fill() is called.
   void Add(JournalObject commit);
-  // Sets the commits or the page of `response`. Returns false if SetCheckpoint() must be called first.
+  // Adds the commits that the broker lacks to `response`, or the next page of a checkpoint if the broker is
+  // too far behind. Returns false if no suitable checkpoint is available. The caller must then call
+  // SetCheckpoint(), and try again.
   bool Fill(const CatalogRequest& request, CatalogResponse* response);
   // Sets the encoded checkpoint of the commit `id`.
   void SetCheckpoint(uint64_t id, std::string bytes);

@@ -42,8 +42,8 @@ struct CatalogResponse {
   ArchiveHealth health;
   Status status;                // Unless it is OK, the following fields are empty.
   std::vector<Status> results;  // There is one for each change, and then one for the probe.
-  // The encoded commits that follow CatalogRequest::known. If the controller lacks them, it sends a page
-  // instead.
+  // The encoded commits that follow CatalogRequest::known. If the controller no longer has all of them in
+  // memory, the list is empty, and `page` holds a part of a checkpoint instead.
   std::vector<std::string> commits;
   std::optional<CheckpointPage> page;
 };

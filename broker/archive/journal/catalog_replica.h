@@ -1,6 +1,7 @@
-// The CatalogClient of a broker. It has one request to the active controller in progress at a time, which
-// carries all waiting calls, and it polls once a second otherwise. The methods that CatalogClient lacks must
-// run on the first executor.
+// Implements CatalogClient on a broker, and keeps the broker's copy of the catalog. At most one request to
+// the active controller is in progress at a time, and the calls that arrive meanwhile are combined into the
+// next request. When no call is waiting, the object polls the controller once a second. The methods that are
+// not part of CatalogClient must run on the first executor.
 #pragma once
 
 #include <atomic>
@@ -25,7 +26,8 @@ class CatalogReplica : public CatalogClient, public metadata::QuorumListener {
   // Passes an encoded request to Journal::Serve() on the active controller.
   using Send = std::function<env::Task<StatusOr<std::string>>(std::string)>;
 
-  // Runs before changes are sent, and makes them fail if it returns an error.
+  // A hook that runs before changes are sent to the controller. If it returns an error, the changes are not
+  // sent, and their calls fail with that error.
   using BeforeChanges = std::function<env::Task<Status>(const std::vector<LogChange>&)>;
 
   // `env` must outlive this object. `before_changes` may be null.

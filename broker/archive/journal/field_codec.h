@@ -1,7 +1,9 @@
 // Encodes and decodes the structs of this directory from one list of their fields. A struct takes part
 // through an overload of Fields(), whose order is the stored format and must never change within a version.
 //
-// An id of a topic or a pack is stored once, and then as its index. Extents and points are stored as differences.
+// Two techniques keep the encoding small. The id of a topic or a pack is written only on its first
+// occurrence, and later occurrences are written as an index. The offsets, sequences and times in lists of
+// extents and restore points are written as differences from the previous value.
 #pragma once
 
 #include <map>
@@ -85,7 +87,8 @@ class FieldEncoder {
   kafka::Writer writer_;
   std::map<Uuid, size_t> uuids_;
   std::map<PackId, size_t> packs_;
-  int64_t position_ = 0;  // The previous offset of an extent or sequence of a point.
+  // The last extent offset or restore point sequence, from which the next difference is computed.
+  int64_t position_ = 0;
   int64_t time_ms_ = 0;
 };
 
@@ -100,7 +103,8 @@ class FieldDecoder {
   bool done() const { return reader_.ok() && reader_.empty(); }
 
  private:
-  // Reads an index, and returns whether `known` has its id. Otherwise the id follows.
+  // Reads the index of an id. If `known` has that index, it sets `id` and returns true. Otherwise this is the
+  // first occurrence of the id, which the caller must read next.
   template <typename Id>
   bool ReadIndex(const std::vector<Id>& known, Id& id) {
     const auto index = static_cast<size_t>(reader_.Varlong());
@@ -138,7 +142,9 @@ class FieldDecoder {
   }
   template <typename T>
   void Read(std::vector<T>& values) {
-    // The reader allows four bytes of memory for each byte of input, but this encoding is up to four times denser.
+    // To resist hostile input, kafka::Reader lets arrays allocate only four bytes of memory for each byte of
+    // input. This encoding is up to four times denser than that, so each element is charged a quarter of its
+    // size.
     const int64_t length = reader_.ArrayLength(true, false, 1, (sizeof(T) + 3) / 4);
     if (length > 0) values.resize(static_cast<size_t>(length));
     for (T& value : values) Read(value);
@@ -155,7 +161,8 @@ class FieldDecoder {
   kafka::Reader reader_;
   std::vector<Uuid> uuids_;
   std::vector<PackId> packs_;
-  int64_t position_ = 0;  // The previous offset of an extent or sequence of a point.
+  // The last extent offset or restore point sequence, to which the next difference is added.
+  int64_t position_ = 0;
   int64_t time_ms_ = 0;
 };
 

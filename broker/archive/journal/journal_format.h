@@ -25,7 +25,8 @@ namespace dohle::archive {
 struct CommitHeader {
   Uuid archive_id;
   int64_t sequence = -1;  // The first commit has the sequence 0.
-  // These random numbers link the commits, so that commits of different histories cannot be combined.
+  // `id` is a random number, and `previous_id` is the id of the preceding commit. A reader checks this chain,
+  // so that it never combines commits from two different histories of the journal.
   uint64_t id = 0;
   uint64_t previous_id = 0;
   // The remaining fields describe the writer.
@@ -34,9 +35,11 @@ struct CommitHeader {
   LeaderEpoch controller_epoch{0};
   Offset metadata_offset{0};  // The end of the committed metadata.
   int64_t time_ms = 0;
-  // The time for which controllers have written this archive, according to their monotonic clocks.
+  // The age of the archive, which is the total time for which controllers have been writing it. It is
+  // measured with their monotonic clocks, so it does not advance while the cluster is stopped.
   int64_t age_ms = 0;
-  // The age at which a point of this commit expires. A controller without a backup repeats the previous value.
+  // The value of `age_ms` at which a restore point in this commit expires. If the backup is disabled, the
+  // controller copies this field from the previous commit.
   int64_t expiry_age_ms = 0;
 };
 
@@ -48,10 +51,17 @@ struct JournalCommit {
   std::vector<BackupChange> backups;
   std::vector<PartitionId> lost_backups;  // They are removed after `backups` have been applied.
   std::optional<RestorePoint> point;
-  std::vector<TopicLife> topic_lives;   // The topics that `point` has gained or lost.
-  bool is_base = false;                 // If it is true, a new span of the window follows this commit.
-  std::optional<int64_t> window_start;  // kEndlessSequence also removes all backups.
-  // A reset replaces all logs and backups with those of `reset_catalog`, and forgets the earlier stray topics.
+  // The topics that were created or deleted between the previous restore point and `point`.
+  std::vector<TopicLife> topic_lives;
+  // If true, the state after this commit is to be stored as a base, which is a snapshot for restores (see
+  // window.h).
+  bool is_base = false;
+  // If set, the restore points up to the base with this sequence expire. The value kEndlessSequence expires
+  // all restore points, and also removes the backups of all partitions from the catalog.
+  std::optional<int64_t> window_start;
+  // This is set if a cluster restore resets the catalog to an earlier restore point. The commit then replaces
+  // all archived logs and backups with those of `reset_catalog`, and clears JournalState::stray_topics before
+  // it adds `stray_topics`.
   std::optional<CatalogReset> reset;
   Catalog reset_catalog;
   Findings findings;
@@ -62,8 +72,8 @@ struct JournalCommit {
 struct JournalState {
   CommitHeader last;
   Catalog catalog;
-  // The topics that the metadata has lost in a recovery or a restore. They were not deleted, so their logs
-  // are kept.
+  // The archived topics that are missing from the cluster's metadata because a recovery or a restore has
+  // rolled the metadata back. No user has deleted these topics, so their archived logs are kept.
   std::set<TopicId> stray_topics;
   Window window;
 };
@@ -79,8 +89,10 @@ StatusOr<std::string> EncodeCheckpoint(const JournalState& state);
 StatusOr<CommitHeader> DecodeCommitHeader(std::string_view object);
 // Returns the point of a commit, which must have one.
 StatusOr<RestorePoint> DecodePoint(std::string_view object);
-// Returns the state after `object`, which is any checkpoint or the commit that follows `state`. A caller
-// that replays many commits passes the same `own` each time, and keeps no earlier state.
+// Applies `object` to `state`, and returns the new state. `object` is either the commit that follows `state`,
+// or any checkpoint, which replaces the state. A caller that replays many commits can avoid copies by passing
+// the same `own` to each call. It must then not keep any earlier state, because the calls modify the backups
+// in place.
 StatusOr<JournalState> Replay(JournalState state, std::string_view object, OwnBackups* own = nullptr);
 
 }  // namespace dohle::archive

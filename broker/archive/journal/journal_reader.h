@@ -29,8 +29,9 @@ inline constexpr std::string_view kBasePrefix = "bases/";
 // `prefix` is one of the constants above.
 std::string JournalKey(std::string_view prefix, int64_t sequence, bool copy = false);
 
-// Returns the sequences below `end` of the objects in `directory`, once for each copy. `directory` is one of the
-// prefixes or a group. Other keys are ignored.
+// Lists `directory`, which is one of the prefixes above or one group of commits, and returns the sequences of
+// its objects that are below `end`. A sequence appears twice if both copies of the object exist. Keys that do
+// not belong to the journal are ignored.
 env::Task<StatusOr<std::multiset<int64_t>>> ListSequences(object_store::ObjectStore& store,
                                                           std::string_view directory,
                                                           int64_t end = kEndlessSequence);
@@ -48,8 +49,9 @@ struct JournalObject {
   std::string bytes;
 };
 
-// These functions return an object whose checksum is correct, and kDataLoss if it is missing or damaged. They
-// return kUnavailable if its damaged downloads differ from each other.
+// These functions download an object of the journal and verify its checksum. They return kDataLoss if the
+// object is missing or damaged. They return kUnavailable if repeated downloads are damaged in different ways,
+// because the fault may then lie in the transfer.
 env::Task<StatusOr<JournalObject>> ReadJournalObject(object_store::ObjectStore& store, std::string key);
 env::Task<StatusOr<JournalObject>> ReadEitherCopy(object_store::ObjectStore& store, std::string_view prefix,
                                                   int64_t sequence);
@@ -61,7 +63,8 @@ struct LoadedJournal {
   JournalState state;  // Its sequence is -1 if the store has no journal.
   // Some of the commits that have led to `state`, ending with the last one.
   std::vector<JournalObject> last_commits;
-  Status damage;  // If it is an error, `state` is only the last one that could be reached.
+  // An error if the journal is damaged. `state` is then the last state that the replay could reach.
+  Status damage;
 };
 
 // The following functions decode in `pool` unless that is null.
@@ -69,14 +72,16 @@ struct LoadedJournal {
 // Reads one checkpoint or base.
 env::Task<StatusOr<JournalState>> ReadState(object_store::ObjectStore& store, env::BlockingPool* pool,
                                             std::string_view prefix, int64_t sequence);
-// Replays the journal up to `sequence`, which must be in the window.
+// Loads the state of the journal after the commit `sequence`, which must be among those kept for restores.
 env::Task<StatusOr<LoadedJournal>> LoadJournalAt(object_store::ObjectStore& store, env::BlockingPool* pool,
                                                  int64_t sequence);
-// Like LoadJournalAt(), but it begins at a base even if a checkpoint is newer.
+// Like LoadJournalAt(), but the replay begins at a base (a snapshot that is kept for restores), even if a
+// newer checkpoint exists.
 env::Task<StatusOr<LoadedJournal>> LoadJournalFromBase(object_store::ObjectStore& store,
                                                        env::BlockingPool* pool, int64_t sequence);
-// Replays the journal up to the highest sequence of any commit or checkpoint. It continues from `known`, unless a
-// checkpoint is newer.
+// Loads the newest state of the journal. If it meets damage, it returns the last state that it could reach,
+// and sets LoadedJournal::damage. `known` is a state that the caller has loaded earlier, or an empty state.
+// The replay continues from `known`, unless the store has a newer checkpoint.
 env::Task<StatusOr<LoadedJournal>> SalvageJournal(object_store::ObjectStore& store, env::BlockingPool* pool,
                                                   JournalState known);
 // Like SalvageJournal(), but returns any damage as an error.

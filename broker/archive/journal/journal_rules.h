@@ -30,8 +30,9 @@ struct JournalOptions {
       [](const metadata::MetadataImage&) { return RestoreDemands(); };
 };
 
-// Classifies the result of an operation of the journal. Only the cause of an error can make it kForeignOwner,
-// kWrongArchive or kUnsafeStore, because the store uses the same status codes for single objects.
+// Returns the kind of problem that the result of a journal operation indicates. kForeignOwner, kWrongArchive
+// and kUnsafeStore are recognized only by the ErrorCause of `status`. The status code would be ambiguous,
+// because the store uses the same codes for errors of single objects.
 ArchiveProblem ProblemOf(const Status& status);
 // Describes the result of the journal's last operation.
 ArchiveHealth HealthOf(const Status& status, std::string_view url);
@@ -40,31 +41,38 @@ ArchiveHealth HealthOf(const Status& status, std::string_view url);
 // another URL, `previous_url` is that URL.
 Status WrongArchiveError(std::string_view archive_id, std::string_view previous_url = {});
 
-// Returns the records of the commit with which the controller of `term` takes over `state`, or the reason why
-// it must not. That controller must have proved that it is still active after it has read `state`.
+// Plans the first commit of a new controller, with which it takes the journal over. `state` is the journal as
+// the controller has read it. Returns the content of that commit, or an error that explains why this cluster
+// must not write to the archive. After reading `state` and before this call, the controller must have proved
+// that it is still active.
 StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOptions& options,
                                      ControllerTerm term, const metadata::MetadataImage& image);
 
-// Returns kOutOfRange, and names the oldest complete point, unless `window` has `point`.
+// Returns OK if the restore point `point` is still kept in `window`. Otherwise it returns kOutOfRange, with a
+// message that names the oldest complete restore point.
 Status CheckInWindow(const Window& window, int64_t point);
 
-// Fails with the cause kForeignOwner if the requested time has been used before or the point has expired, and with
-// kTakeoverNeedsConsent if the request does not name the owner of `state`.
+// Checks whether a cluster restore may reset the catalog of `state` as `request` asks. The error has the
+// cause kForeignOwner if an earlier restore has used the same requested time, or if the restore point has
+// expired. It has the cause kTakeoverNeedsConsent if the request does not name the current owner of the
+// archive.
 Status CheckReset(const JournalState& state, const ResetRequest& request);
 
-// Returns the records of the takeover that resets the catalog to `source`, which is the state at the point.
+// Plans the first commit of a restored cluster, which takes the archive over and resets its catalog. `source`
+// is the state of the journal at the chosen restore point.
 StatusOr<JournalCommit> PlanReset(const JournalState& source, CatalogReset reset);
 
 // Returns kUnavailable if a registered broker cannot read the archive.
 Status CheckAllBrokersRead(const metadata::MetadataImage& image);
 
-// Returns the topics in the catalog that are neither in `image` nor stray. They have been deleted, provided
-// that `image` is at least as new as every commit in `state`.
+// Returns the topics that the catalog has and `image` lacks, except for those in JournalState::stray_topics.
+// The caller may treat them as deleted only if `image` is at least as new as every commit in `state`.
 std::vector<TopicId> DeletedTopics(const JournalState& state, const metadata::MetadataImage& image);
 
-// Returns kAborted unless `broker` leads the partition in the leader epoch of `change`. It also refuses
-// to truncate the log of a tiered topic without setting its chunks aside. The replacement of a chunk only needs
-// `broker` to be a replica.
+// Checks whether `broker` may propose `change`, and returns kAborted if it may not. The broker must lead the
+// partition in the leader epoch of `change`. If the change only replaces an unusable chunk, it suffices that
+// the broker has a replica. While a topic is tiered, a truncation must set its chunks aside instead of
+// discarding them.
 Status CheckProposer(const metadata::MetadataImage& image, NodeId broker, const LogChange& change);
 
 }  // namespace dohle::archive

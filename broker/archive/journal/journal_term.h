@@ -1,10 +1,15 @@
-// The decisions of one term of the active controller about the journal. ActiveJournal performs the I/O, and reports
-// its results here. The class is a pure state machine, and is not thread-safe. It makes these promises:
+// Makes the decisions about the journal during one term of the active controller. ActiveJournal performs the
+// I/O, and reports the results to this class. The class is a pure state machine, and is not thread-safe. It
+// guarantees the following:
 //
-// - Brokers get the catalog only after the takeover is durable and the metadata names the archive.
-// - A controller that has been fenced, or whose journal has lost a commit, never uses the archive again in its term.
-// - A failure is reported only if it lasts, and only if this controller has proved afterwards that it is active.
-// - No object is deleted until every active broker has reported that it misses no records.
+// - Brokers get the catalog only after this controller's first commit (the takeover) is durable, and the
+//   metadata has the id of the archive.
+// - If another writer has taken the journal over, or the journal has lost a commit, the controller does not
+//   use the archive again in this term.
+// - A failure is reported only if it persists, and only if this controller has proved afterwards that it is
+//   still active.
+// - No object is deleted until every unfenced broker has reported that the catalog has all the remote records
+//   of its partitions.
 #pragma once
 
 #include <map>
@@ -15,7 +20,8 @@
 
 namespace dohle::archive {
 
-// A request waits this long for the store. An attempt that fails after a longer time counts as a lasting failure.
+// A broker's request waits at most this long for the store. If an iteration of a loop fails after a longer
+// time, the failure counts as persistent at once.
 inline constexpr absl::Duration kMaxRequestWait = absl::Seconds(8);
 // An idle controller checks the store at this interval.
 inline constexpr absl::Duration kProbeInterval = absl::Seconds(55);
@@ -65,9 +71,12 @@ class JournalTerm {
   void RequestProbe(env::MonotonicTime now) { next_probe_ = now; }
   void OnProbe(env::MonotonicTime now) { next_probe_ = now + kProbeInterval; }
 
-  // Returns whether the controller must try to prove that it is active before it calls OnAttempt().
+  // Returns true if the failure in `attempt` is serious enough to be reported. The caller must then try to
+  // prove that this controller is still active, and pass the outcome to OnAttempt().
   bool NeedsProof(const Attempt& attempt) const;
-  // `proven` is true if that proof has succeeded. Returns the time for which the loop must back off.
+  // Records the result of one iteration of a loop, and returns the time for which the loop must back off.
+  // `proven` is true if NeedsProof() has asked for a proof that this controller is still active, and that
+  // proof has succeeded.
   absl::Duration OnAttempt(const Attempt& attempt, bool proven);
 
   // Returns whether the controller must prove that it is active before it calls OnRequest().
@@ -78,9 +87,12 @@ class JournalTerm {
   void Enqueue(std::shared_ptr<Proposal> proposal);
   // Moves the waiting proposals into the next commit, and returns them.
   const Proposals& BeginCommit();
-  // Forgets those proposals. If `decided` is true, their results are final.
+  // Ends the commit that BeginCommit() has begun, and releases its proposals. If `decided` is true, their
+  // results are final, and the proposals are marked as done.
   void EndCommit(bool decided);
-  // Returns whether no undecided proposal could make a replica rely on the catalog wrongly.
+  // Returns true if the catalog may be sent to a broker that has asked for a fresh one. That is not so while
+  // an undecided proposal could still truncate an archived log, or change a partition whose uncleanly elected
+  // leader is recovering records from the bucket.
   bool IsSettled(const metadata::MetadataImage& image) const;
   bool RoundInDoubt() const;
 
@@ -88,13 +100,16 @@ class JournalTerm {
   bool MayDelete(const metadata::MetadataImage& image, const PartitionId* partition) const;
   // Returns whether brokers may rely on the catalog.
   bool Serves() const;
-  // `readers` is an error if a broker cannot read the archive, and `objects` if its objects need attention.
+  // Returns the health of the archive. It combines the state of this term with two findings of the caller.
+  // `readers` is an error if a registered broker cannot read the archive. `objects` is an error if stored
+  // objects are unusable or cannot be deleted.
   ArchiveHealth Health(const Status& readers, const Status& objects) const;
 
  private:
   struct Failures {
-    int count = 0;   // The number of attempts in a row that have failed.
-    Status lasting;  // It is OK until several of them, or a slow one, have failed.
+    int count = 0;  // The number of attempts in a row that have failed.
+    // The error to report. It stays OK until several attempts in a row, or one slow attempt, have failed.
+    Status lasting;
   };
 
   bool IsFenced(const Attempt& attempt) const;
@@ -114,9 +129,11 @@ class JournalTerm {
   Failures maintenance_;
   Proposals queued_;
   Proposals staged_;
-  // The highest sequence of each archive that a broker has received from an earlier controller.
+  // For each archive id, the highest commit sequence that a broker has received from an earlier controller.
+  // If the bucket lacks that commit, the journal has lost it.
   std::map<Uuid, int64_t> witnessed_;
-  std::map<NodeId, bool> records_missing_;  // The last report of each broker that has this term's catalog.
+  // The latest CatalogRequest::records_missing of each broker that has received the catalog in this term.
+  std::map<NodeId, bool> records_missing_;
 };
 
 }  // namespace dohle::archive

@@ -1,8 +1,9 @@
 // Appends commits and checkpoints to the journal (see journal_reader.h), and detects that another writer has
 // taken over.
 //
-// A Create that has failed can still take effect at any later time. The writer therefore never abandons a
-// commit, and repeats the same bytes until it knows which writer has won the sequence.
+// A Create request that has failed can still take effect at any later time. The writer therefore never
+// abandons a commit. It sends the same bytes again until it knows whether the object with that sequence
+// number is its own or another writer's.
 //
 // The object belongs to one executor. One task may write commits while another writes checkpoints. The
 // methods return errors that ProblemOf() classifies, and after kForeignOwner the object must not be used for
@@ -22,7 +23,8 @@ class JournalWriter {
   // The references must outlive this object.
   JournalWriter(object_store::ObjectStore& store, env::BlockingPool& pool) : store_(store), pool_(pool) {}
 
-  // Continues from a state that has been read from the store. It must precede the first successful Flush().
+  // Makes the writer continue from `state`, which the caller has read from the store. This method must be
+  // called before the first successful Flush().
   void Reset(JournalState state);
   // Returns the state after the last commit that is known to be durable.
   const JournalState& state() const { return state_; }
@@ -39,25 +41,28 @@ class JournalWriter {
 
   // Verifies that the store is writable, and that it does not let a key be created twice.
   env::Task<Status> CheckStore();
-  // Verifies that the bucket still holds this journal, and that no successor has written a checkpoint. A
-  // successor's commit is only noticed by the next Flush().
+  // Verifies that the bucket still holds this journal, and that no other writer has stored a newer
+  // checkpoint. It does not notice the commits of another writer, which only the next Flush() detects.
   env::Task<Status> CheckOwnership() { return CheckJournal(/*read_last_commit=*/true); }
   // Reads the last commit, and schedules a repair if both of its copies are damaged. It ignores other errors.
   env::Task<void> CheckLastCommit();
-  // Schedules a repair if `damage` is kDataLoss, so that no later state depends on the existing commits.
+  // Reports that a reader has failed to read the journal. If `damage` is kDataLoss, the writer schedules a
+  // new checkpoint, so that loading later states no longer needs the existing commits.
   void OnDamage(const Status& damage) { RepairIfDamaged(damage, staged_state().last.sequence).IgnoreError(); }
 
   // Stores a durable state as a checkpoint or as a base.
   env::Task<Status> WriteState(std::string_view prefix, JournalState state);
-  // Writes a checkpoint of state(). If it has already been written, it is read back to detect damage.
+  // Writes a checkpoint of state(). If this writer has already written that checkpoint, it reads the
+  // checkpoint back instead, in order to detect damage.
   env::Task<Status> Checkpoint();
   // Returns the sequence of this writer's last checkpoint, or -1.
   int64_t checkpoint() const { return checkpoint_; }
   // Returns whether the last checkpoint is missing, damaged or far behind, and a new one can be written.
   bool needs_checkpoint() const;
-  // Returns the sequence up to which the writer has met damage, or -1.
+  // Returns the highest sequence at which the writer has found a journal object missing or damaged, or -1.
   int64_t damaged_sequence() const { return damaged_sequence_; }
-  // Returns whether a repair waits for a commit, because a damaged object occupies the current sequence.
+  // Returns true if the writer has found damage, but cannot repair it until another commit has been written.
+  // The repair is a new checkpoint, which needs a higher sequence than the damaged object.
   bool needs_commit() const { return damaged_sequence_ >= state_.last.sequence; }
 
  private:
@@ -66,7 +71,8 @@ class JournalWriter {
     JournalState result;
   };
 
-  // Succeeds if the object has been created, by this call or by an earlier one for the commit `id`.
+  // Creates the object `key`. If the key exists already, the call succeeds only if the object belongs to the
+  // commit `id`, which means that an earlier attempt of this writer has created it.
   env::Task<Status> CreateOnce(std::string key, const std::string& bytes, uint64_t id);
   env::Task<Status> CheckJournal(bool read_last_commit);
   // If `status` is kDataLoss, this schedules a checkpoint after `sequence` and returns OK. Otherwise it

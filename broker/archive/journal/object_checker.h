@@ -1,10 +1,11 @@
-// Decides which objects are unusable, which means missing, short, damaged or undecryptable. All evidence leads here,
-// and counts only after the checker has downloaded the object itself. The next commit records the findings in
-// Catalog::unusable, from which the repairs and the completeness of the restore points follow. The checker also
-// notices when an unusable object has been restored.
+// Decides which chunks and packs are unusable, which means missing, short, damaged or undecryptable. Other
+// components only report suspicions to this class. An object counts as unusable only after the checker has
+// tried to download it itself. The next commit records the findings in Catalog::unusable. That list triggers
+// the repairs, and determines which restore points are complete. The checker also notices when an unusable
+// object is intact again.
 //
-// Besides the suspects, it checks all objects of the catalog and of the window in the background. That takes at most
-// four checks and about one MiB a second, whatever the size of the archive.
+// In the background, the checker also verifies all other objects that the catalog or a kept restore point
+// needs. This work is limited to four checks and about one MiB a second, whatever the size of the archive.
 //
 // The object lives for one term of a controller, and belongs to the executor of its JournalWriter.
 #pragma once
@@ -29,10 +30,12 @@ class ObjectChecker {
                 ReplayChecker& replay_checker, env::Env& env)
       : options_(options), store_(store), writer_(writer), replay_checker_(replay_checker), env_(env) {}
 
-  // Requests a check of an object in use. It accepts any id, and ignores the request if the object has just been
-  // checked or too many requests are waiting. The caller therefore repeats it while its suspicion lasts.
+  // Requests a check of the chunk or pack `id`. An id that the current catalog does not need is ignored. The
+  // request is also dropped if the object has just been checked, or if too many requests are waiting. The
+  // caller must therefore repeat it for as long as the object appears unusable.
   void Suspect(const PackId& id);
-  // Does the same for an object that has just failed a verification, and that only earlier points may need.
+  // Requests a check of an object that has just failed a verification. `entry` describes the object fully, so
+  // this overload also works for an object that only earlier restore points need.
   void Suspect(UnusableObject entry);
 
   // Performs the next check if one is due, and returns when to call it again. Calls must not overlap, and the writer
@@ -63,7 +66,8 @@ class ObjectChecker {
 
   // Returns those of `ids` that are in use.
   env::Task<std::vector<StoredObject>> LookUp(std::set<PackId> ids);
-  // These methods queue the next objects of a sweep, or else set the time of its next cycle.
+  // These methods fill the queue of a background check with the next objects to verify. If it has visited all
+  // its objects, they set the time at which it starts again.
   void QueueUnusable(Sweep& sweep);
   env::Task<void> QueueInUse(Sweep& sweep);
   env::Task<void> QueueRetired(Sweep& sweep);
@@ -72,20 +76,24 @@ class ObjectChecker {
   const JournalOptions& options_;
   object_store::ObjectStore& store_;
   JournalWriter& writer_;
-  ReplayChecker& replay_checker_;  // It learns of the commits and bases that the sweeps cannot read.
+  ReplayChecker& replay_checker_;  // Is notified when a background check cannot read a commit or a base.
   env::Env& env_;
   std::set<PackId> suspects_;
   std::deque<UnusableObject> urgent_;            // The suspects that have been looked up in the catalog.
   std::map<PackId, env::MonotonicTime> recent_;  // The suspects that are ignored until these times.
   env::MonotonicTime urgent_at_;
   std::vector<Sweep> sweeps_{{Sweep::Kind::kUnusable}, {Sweep::Kind::kInUse}, {Sweep::Kind::kRetired}};
-  // The sweep kInUse continues after the object `cursor_`, and ends with the sequence `cycle_end_`. A negative
-  // sequence means that the sweep has not started.
+  // The progress of the background check of the objects in use (Sweep::Kind::kInUse), which visits them in
+  // the order of their ids. It continues after the object `cursor_`, and ends with the objects whose sequence
+  // is `cycle_end_`. If `cycle_end_` is negative, no cycle is in progress.
   PackId cursor_{-1, 0};
   int64_t cycle_end_ = -1;
   bool first_cycle_ = true;
-  JournalState replayed_;  // The state up to which kRetired has replayed the window.
-  std::map<PackId, std::vector<PackRange>> replayed_packs_;  // All parts of the packs that `replayed_` uses.
+  // To find the objects that only earlier restore points need, the sweep kRetired replays old commits. This
+  // is the state that the replay has reached.
+  JournalState replayed_;
+  // All byte ranges of each pack that `replayed_` refers to, including the ranges that it no longer needs.
+  std::map<PackId, std::vector<PackRange>> replayed_packs_;
   size_t turn_ = 0;
   env::MonotonicTime routine_at_;
   Findings findings_;

@@ -1,9 +1,12 @@
-// Finds the commits and bases in the window that are missing, damaged or undecryptable in both copies. The next commit
-// records the findings in Window::damage, from which Window::CanReplay() follows. The checker also notices when such an
-// object has been restored.
+// A restore point can only be loaded by reading a base (a snapshot of the catalog) and replaying the commits
+// after it. This class finds the bases and commits of the kept restore points that are missing, damaged or
+// undecryptable in both copies. The next commit records the findings in Window::damage, which
+// Window::CanReplay() evaluates. The checker also notices when such an object is intact again.
 //
-// All evidence only makes it suspect a span, and counts after it has read that span itself. Damage is rarely isolated,
-// so a new finding makes it read all spans. It reads for at most half of the time.
+// The checker works on spans, each of which consists of one base and the commits up to the next base. A
+// report of damage only makes a span suspect, and the damage is recorded after the checker has read that span
+// itself. Damage is rarely isolated, so a newly found unreadable commit makes the checker read all spans. To
+// limit the load on the store, it pauses after each step for at least as long as the step took.
 //
 // The object lives for one term of a controller, and belongs to the executor of its JournalWriter.
 #pragma once
@@ -26,9 +29,11 @@ class ReplayChecker {
                 const env::Clock& clock)
       : options_(options), store_(store), writer_(writer), clock_(clock) {}
 
-  // Requests a check of the span that has the commit `sequence`. It ignores a commit outside the window.
+  // Requests a check of the commit `sequence`, together with the base and the other commits of its span. The
+  // request is ignored unless the commit is newer than the first base that is kept.
   void Suspect(int64_t sequence);
-  // Requests a check of all spans. Unless it is `full`, only a missing object makes the checker read its span.
+  // Requests a check of all bases and commits that are kept for restores. If `full` is true, the checker
+  // reads them all. Otherwise it lists them, and reads only the spans in which an object is missing.
   void SuspectAll(bool full);
 
   // Performs the next check if one is due, and returns when to call it again. `base_pending` states that the last base
@@ -58,10 +63,12 @@ class ReplayChecker {
   JournalWriter& writer_;
   const env::Clock& clock_;
   std::set<int64_t> suspects_;  // The bases of the spans that must be read.
-  bool reading_all_ = false;    // True from the request to read all spans until no suspect is left.
+  // True while the checker is working through a request to read all kept bases and commits.
+  bool reading_all_ = false;
   bool listing_requested_ = false;
-  int64_t noticed_damage_ =
-      -1;  // The last value of JournalWriter::damaged_sequence() that has caused a check.
+  // The last value of JournalWriter::damaged_sequence() to which the checker has reacted. Any other value
+  // means that the writer has found new damage.
+  int64_t noticed_damage_ = -1;
   env::MonotonicTime list_at_;
   env::MonotonicTime recheck_at_;
   env::MonotonicTime resume_at_;

@@ -1,5 +1,6 @@
-// Prepares the first commit of a controller's term. For a cluster restore on the same prefix, that commit resets the
-// catalog to a point. The object belongs to one executor, and only reads the store.
+// Prepares the takeover, which is the first commit that a controller writes in its term. If the cluster is
+// being restored from an archive on its own prefix, the takeover also resets the catalog to the chosen
+// restore point. The object belongs to one executor, and only reads the store.
 #pragma once
 
 #include <memory>
@@ -11,8 +12,11 @@
 
 namespace dohle::archive {
 
-// Returns kDataLoss if the commit `last` is missing and newer chunks or packs exist. Further commits would take the
-// keys of the lost ones, and make garbage of those objects. `last` is -1 if there is no journal.
+// Detects that the journal has lost its newest commits. `last` is the sequence at which the journal appears
+// to end, or -1 if there is no journal. Returns kDataLoss if the commit `last` is missing, and the bucket has
+// chunks or packs that were uploaded after a later commit. A controller must not continue such a journal,
+// because its commits would reuse the keys of the lost ones, and it would then delete those chunks and packs
+// as garbage.
 env::Task<Status> CheckNoNewerObjects(object_store::ObjectStore& store, int64_t last);
 // Like CheckNoNewerObjects(), but it lists all chunks and packs even if the commit `last` exists.
 env::Task<Status> SearchNewerObjects(object_store::ObjectStore& store, int64_t last);
@@ -25,7 +29,8 @@ class Takeover {
 
   // Returns whether a cluster restore has yet to decide how the archive is taken over.
   bool MustWait(const metadata::MetadataImage& image) const;
-  // Reads the journal, and the source of a reset if `image` demands one.
+  // Reads the journal. If `image` shows that a cluster restore must reset the catalog, it also loads the
+  // state at the chosen restore point.
   env::Task<StatusOr<LoadedJournal>> Load(std::shared_ptr<const metadata::MetadataImage> image);
   // Like PlanTakeover(), for the state that Load() has returned.
   StatusOr<JournalCommit> Plan(const JournalState& state, ControllerTerm term,
@@ -39,8 +44,9 @@ class Takeover {
   const JournalOptions& options_;
   object_store::ObjectStore& store_;
   env::Env& env_;
-  // A reset may have to win a sequence against an owner that commits every few seconds, so a retry reads only the
-  // commits after `known_`.
+  // The state that the previous attempt has loaded. When a restored cluster takes the archive over, the old
+  // owner may still be committing every few seconds, and the two race for the next sequence number. A retry
+  // must be quick to win that race, so it reads only the commits after this state.
   JournalState known_;
   JournalState source_;
 };

@@ -1,5 +1,7 @@
-// The window is the part of the journal that is kept for restores. Each state of the journal has an index of
-// it, so that no reader has to search the commits. These types are plain values, and the functions are pure.
+// The window is the part of the journal that is kept for restores. It begins at a base, which is a stored
+// snapshot of the catalog, and includes all later commits. Each JournalState has an index of the window and
+// its restore points, so that no reader has to search the commits. These types are plain values, and the
+// functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -21,22 +23,23 @@ struct PointSummary {
   int64_t sequence = -1;
   int64_t time_ms = 0;
   int32_t stale_partitions = 0;
-  // These flags are not stored, and only Window::Assess() sets them.
-  bool broken = false;        // True if the point may need an unusable object, or is unreplayable.
-  bool unreplayable = false;  // True unless Window::CanReplay() holds.
+  // The two flags below are not stored in the journal. Only Window::Assess() sets them.
+  bool broken = false;        // True if the restore point may need an unusable object, or is unreplayable.
+  bool unreplayable = false;  // True if a commit or a base that the restore point needs is unreadable.
 };
 
-// The points with sequences above `after` and below `end`.
+// A range of restore points, namely those with sequences above `after` and below `end`.
 struct PointRun {
   int64_t after = 0;
   int64_t end = 0;
 };
 
-// Returns the sorted and disjoint runs of the points that may need one of `objects`, which may be null. They begin
-// with the upload of an object, which can precede its commit.
+// Returns the ranges of restore points that may need one of the unusable `objects`, which may be null. The
+// ranges are sorted and disjoint. A range begins when the upload of its object began, which can be earlier
+// than the commit that added the object. It can therefore include restore points that do not need the object.
 std::vector<PointRun> BrokenRuns(const UnusableObjects* objects);
 
-// States that the points with sequences in [begin, end) have a topic.
+// The lifetime of a topic in the backup. The restore points with sequences in [begin, end) contain the topic.
 struct TopicLife {
   bool Contains(int64_t point) const { return begin <= point && point < end; }
 
@@ -46,8 +49,9 @@ struct TopicLife {
   int64_t end = kEndlessSequence;
 };
 
-// The commits after one base, up to and including the next one. A base is a checkpoint that is kept for
-// restores. If its controller has failed before writing it, readers begin at an earlier one.
+// A span is a section of the journal. It consists of the commits after one base, up to and including the
+// commit of the next base. A base is a snapshot of the catalog that is kept for restores. If a controller
+// fails before it has written a base, readers replay the span from an earlier base.
 struct WindowSpan {
   int64_t base = 0;
   // These times are values of CommitHeader::age_ms.
@@ -58,7 +62,9 @@ struct WindowSpan {
   std::vector<TopicLife> deleted_topics;
 };
 
-// The objects of one span that the controller has found to be missing, damaged or undecryptable in both copies.
+// The damage in one span, which is a base (a snapshot of the catalog) with the commits up to the next base.
+// An object counts as unreadable if the controller has found both its copies missing, damaged or
+// undecryptable.
 struct SpanDamage {
   bool intact() const { return !base_unreadable && unreadable_commit == kEndlessSequence; }
 
@@ -77,7 +83,8 @@ struct CatalogReset {
   std::string cluster_id;  // The id of the restored cluster.
 };
 
-// A point has the sequence -1 and the time 0 if there is none.
+// The first and the last complete restore point that are kept, and the last restore point of any kind. If
+// there is no such restore point, the field has the sequence -1 and the time 0.
 struct RestorablePeriod {
   PointSummary first_complete;
   PointSummary last_complete;
@@ -88,19 +95,24 @@ struct Window {
   // Returns the sequence of the first base, or kEndlessSequence if nothing is kept.
   int64_t start() const { return spans.empty() ? kEndlessSequence : spans.front()->base; }
   bool HasPoint(int64_t sequence) const;
-  // Returns the last commit of the span that follows `base`, or kEndlessSequence for the last span.
+  // Returns the last commit of the span that begins after the base `base`, which is the sequence of the next
+  // base. Returns kEndlessSequence if there is no later base.
   int64_t EndOfSpan(int64_t base) const;
   SpanDamage DamageOf(int64_t base) const;
-  // Replaces the damage of the spans in `findings`, and forgets that of expired spans. It must also be called after
-  // each change of `spans`.
+  // Stores `findings` in `damage`, where each one replaces the earlier entry for the same span, and
+  // recomputes `unreplayable`. It also removes the entries of expired spans, so it must be called after each
+  // change of `spans` too.
   void UpdateDamage(const std::vector<SpanDamage>& findings);
-  // Returns false if known damage lies between the commit `sequence` and the last readable base before it. Checkpoints
-  // do not count, because they are deleted long before the points expire.
+  // Returns whether the state after the commit `sequence` can be loaded, as far as the recorded damage shows.
+  // That requires a readable base, and all commits from that base up to `sequence`. Ordinary checkpoints are
+  // not considered, because they are deleted long before the restore points expire.
   bool CanReplay(int64_t sequence) const;
-  // Returns a point of `spans` with its flags. This alone decides whether a point is complete.
+  // Returns `point`, which must come from `spans`, with its flags `broken` and `unreplayable` set. Every
+  // decision on whether a restore point is complete must use this method.
   PointSummary Assess(PointSummary point) const;
   RestorablePeriod Restorable() const;
-  // An object with a lower sequence belongs to a state in the window only if the first base names it.
+  // Returns the lowest upload sequence among the chunks and packs that the commits in the window have added.
+  // A kept restore point can need an older object only if the first base of the window refers to that object.
   int64_t OldestUpload() const;
 
   std::vector<std::shared_ptr<const WindowSpan>> spans;
@@ -117,7 +129,8 @@ struct WindowLimits {
   bool backup_has_ended = false;  // True if no controller has had the backup enabled for a whole retention.
 };
 
-// Returns the later values that Window::start() may take now, in ascending order.
+// Returns the sequences to which the start of the window may be moved now, in ascending order. Moving the
+// start expires the restore points before it.
 std::vector<int64_t> PossibleStarts(const Window& window, const WindowLimits& limits);
 
 }  // namespace dohle::archive

@@ -24,7 +24,8 @@ class WindowKeeper {
   WindowKeeper(const JournalOptions& options, object_store::ObjectStore& store, JournalWriter& writer,
                const env::Clock& clock);
 
-  // Returns whether the store has a base from which a new point could be loaded.
+  // Returns whether the store has a snapshot of the catalog (a base) from which a new restore point could be
+  // loaded.
   bool has_base() const { return has_base_; }
   // See BackupJournal::Hold().
   StatusOr<PointHold> Hold(int64_t point);
