@@ -23,7 +23,8 @@ env::Task<Status> ActiveJournal::ConfirmLeadership(const ArchiveAnchor* anchor) 
   }
   bool in_term = false;
   const auto decide = [&](const metadata::WriteContext& context) {
-    // The first records of a new cluster must be the controller's.
+    // In a new cluster, nothing may be written before the controller's bootstrap records, which set the
+    // metadata version.
     in_term = context.epoch == period_.epoch && context.image.features.metadata_version() > 0;
     metadata::EncodedRecords records;
     if (!in_term) return records;
@@ -53,26 +54,33 @@ CommitHeader ActiveJournal::NextHeader() const {
 
 env::Task<Status> ActiveJournal::StageTakeover() {
   DOHLE_CHECK(!writer_.has_staged() && !collector_);
-  // This needs no store, so that the metadata of a copy cannot grow before the end of the term is recorded.
+  // Record where the previous writer's term has ended, and do so before the store is contacted. If this
+  // cluster is a copy of another one and the store is unreachable, its metadata would otherwise keep growing,
+  // until the original's commits looked like its own.
   if (const ArchiveAnchor ended = WithEndOfWriter(AnchorOf(*image()), period_); ended != AnchorOf(*image())) {
     const Status recorded = co_await ConfirmLeadership(&ended);
     if (!recorded.ok()) co_return recorded;
   }
   DOHLE_CO_ASSIGN_OR_RETURN(LoadedJournal loaded, co_await takeover_.Load(image()));
-  // This proves that no successor has written any of the loaded commits. A later commit would occupy the
-  // sequence of the takeover. The image is therefore never older than the catalog.
+  // Confirm the leadership after loading the journal, which proves that no newer controller has written any
+  // of the loaded commits. If one writes a commit later, that commit takes the sequence number of this
+  // takeover, which then fails. After a successful takeover, the metadata image is therefore never older than
+  // the catalog.
   Status status = co_await ConfirmLeadership();
   if (!status.ok()) co_return status;
   DOHLE_CO_ASSIGN_OR_RETURN(JournalCommit takeover, takeover_.Plan(loaded.state, period_, *image()));
   const CommitHeader& last = loaded.state.last;
-  // A journal that ends at a checkpoint may have lost all of its commits.
+  // If there is no journal, or no commit follows its last checkpoint, the commits may have been lost. Chunks
+  // or packs that are newer than the journal would reveal that.
   if (last.sequence < 0 || (loaded.last_commits.empty() && !AnchoredArchiveId(*image()).empty()))
     status = co_await CheckNoNewerObjects(store_, last.sequence);
   if (status.ok()) status = co_await writer_.CheckStore();
   if (!status.ok()) co_return status;
   DOHLE_CO_RETURN_IF_ERROR(term_.CheckNoLostCommits(last));
-  // The anchor precedes the commit, so that a successor can continue after a crash between the two. A new journal
-  // keeps a tentative id, because the first commit of a predecessor may still arrive.
+  // Record this controller as the archive's writer in the metadata before it writes its first commit. If it
+  // crashes in between, the next controller can still continue. If the journal is empty, reuse any archive id
+  // that an earlier controller has chosen, because that controller's first commit may still arrive in the
+  // bucket.
   const ArchiveAnchor before = AnchorOf(*image());
   Uuid archive_id = last.archive_id;
   if (last.sequence < 0) archive_id = Uuid::Parse(before.id).value_or(env_.random.NextUuid());
@@ -82,7 +90,9 @@ env::Task<Status> ActiveJournal::StageTakeover() {
                              .url = options_.url};
   status = co_await ConfirmLeadership(&anchor);
   if (!status.ok()) co_return status;
-  // The image may now be ahead of a successor's start, which would take this commit for that of a copy.
+  // If the term has ended meanwhile, the metadata image may have advanced beyond the start of the next
+  // controller's term. That controller would mistake a commit with such an offset for the commit of a copy of
+  // this cluster.
   if (!term_.running()) co_return UnavailableError("The active controller is changing.");
   for (const TopicId& id : takeover.stray_topics) {
     log::Warning("archive",
@@ -125,7 +135,9 @@ env::Task<Status> ActiveJournal::StageProposals() {
   const Proposals proposals = term_.BeginCommit();
   const UploadChecks checks = co_await CheckUploads(store_, writer_.state().catalog, proposals);
   if (!checks.store_error.ok()) term_.RequestProbe(env_.clock.Now());
-  // A probe reads only the last commit, so it would miss the loss of the commits on which the new point builds.
+  // A new restore point builds on the earlier commits, so check that the last one is still readable. The
+  // periodic check of the store would not notice its loss, because that check reads only the newest commit,
+  // which is about to change.
   if (std::ranges::any_of(proposals, [](const auto& proposal) { return proposal->round.has_value(); }))
     co_await writer_.CheckLastCommit();
   if (!term_.running()) co_return OkStatus();
@@ -134,7 +146,8 @@ env::Task<Status> ActiveJournal::StageProposals() {
   JournalCommit commit{.header = NextHeader(),
                        .findings = checker_.TakeFindings(),
                        .span_damage = replay_checker_.TakeFindings()};
-  // With a backup, only a round removes topics, because its point may still have them.
+  // If the backup is enabled, deleted topics are removed from the catalog only together with a new restore
+  // point. A backup round that is in progress may still include such a topic in its restore point.
   if (!options_.backup_retention && !demands.metadata_incomplete)
     commit.removed_topics = DeletedTopics(writer_.state(), *metadata);
   AcceptProposals(proposals, checks, writer_.state(), *metadata, *collector_, commit);
@@ -148,8 +161,8 @@ env::Task<Status> ActiveJournal::StageProposals() {
 }
 
 env::Task<Status> ActiveJournal::CommitOrProbe() {
-  // After a failure, the bucket may have been emptied or replaced, so nothing is written before it has been
-  // checked.
+  // Check the bucket periodically, and before any write that follows a failure. During the failure, the
+  // bucket may have been emptied or replaced.
   if (term_.NeedsProbe(env_.clock.Now())) {
     feed_.DropUnusedCheckpoint();
     Status status = co_await writer_.CheckOwnership();
@@ -162,7 +175,9 @@ env::Task<Status> ActiveJournal::CommitOrProbe() {
                              .writer_epoch = period_.epoch,
                              .url = options_.url};
   if (AnchorOf(*image()) != anchor) {
-    // The administrator may have deleted the setting in order to give up an archive that no longer exists.
+    // The metadata does not name this archive and its writer as expected. The administrator may have deleted
+    // the setting in order to give up an archive that no longer exists, so check the bucket before writing
+    // the setting.
     Status status = co_await writer_.CheckOwnership();
     if (status.ok()) status = co_await ConfirmLeadership(&anchor);
     if (!status.ok()) co_return status;
@@ -210,7 +225,8 @@ env::Task<void> ActiveJournal::MaintenanceLoop() {
     }
     const env::MonotonicTime began = env_.clock.Now();
     Status status = co_await window_->WriteBase();
-    // The retries of a pass would otherwise fill the bucket with checkpoints.
+    // A checkpoint normally precedes each pass of the garbage collector. It is skipped when a failed pass is
+    // retried, because the retries would otherwise fill the bucket with checkpoints.
     const bool retries = !last_pass.ok() || !collector_->deletion_error().ok();
     if (status.ok() && (writer_.needs_checkpoint() || (pass_is_due && !retries)))
       status = co_await writer_.Checkpoint();
@@ -251,7 +267,8 @@ env::Task<void> ActiveJournal::RecordAttempt(Loop loop, Status status, env::Mono
 }
 
 ArchiveHealth ActiveJournal::Health() const {
-  // While a rolling restart enables object storage, brokers without it are expected, and no topic can be tiered yet.
+  // Brokers without object storage are a problem only once the catalog has a tiered topic. They are expected
+  // during the rolling restart that enables object storage, when no topic can be tiered yet.
   const Status readers = writer_.state().catalog.topics.empty() ? OkStatus() : CheckAllBrokersRead(*image());
   Status objects = unusable_objects_;
   if (collector_) objects.Update(collector_->damage());

@@ -35,7 +35,8 @@ ArchiveAnchor AnchorOf(const metadata::MetadataImage& image) {
   std::string_view id = ClusterSetting(image, kArchiveIdProperty);
   id = id.substr(0, id.find(' '));
   ArchiveAnchor recorded = DecodeAnchor(ClusterSetting(image, kArchiveWriterProperty));
-  // A confirmed anchor ends when an administrator removes the id.
+  // If the id is not set although the anchor was confirmed, an administrator has removed it in order to give
+  // the archive up. The recorded anchor is then ignored.
   if (id.empty()) return recorded.confirmed ? ArchiveAnchor() : recorded;
   if (recorded.id != id) return {.id = std::string(id), .confirmed = true};
   recorded.confirmed = true;
@@ -60,7 +61,9 @@ std::string AnchoredArchiveId(const metadata::MetadataImage& image) {
 
 ArchiveAnchor WithEndOfWriter(ArchiveAnchor anchor, ControllerTerm term) {
   if (anchor.id.empty() || anchor.writer_end) return anchor;
-  // The anchor names `term` itself if its controller has lost the sequence of its takeover to another writer.
+  // The anchor can already have the epoch of `term`. That happens if this controller has recorded itself as
+  // the writer, but another writer has then created the next commit first. Only earlier epochs may count as
+  // predecessors.
   if (anchor.writer_epoch)
     anchor.writer_epoch = std::min(*anchor.writer_epoch, LeaderEpoch(term.epoch.value() - 1));
   anchor.writer_end = term.start_offset;

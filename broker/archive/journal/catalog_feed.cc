@@ -11,7 +11,8 @@ void CatalogFeed::Add(JournalObject commit) {
   DOHLE_CHECK(commits_.empty() || commit.header.sequence == commits_.back().header.sequence + 1);
   commit_bytes_ += commit.bytes.size();
   commits_.push_back(std::move(commit));
-  // A broker that downloads the checkpoint needs all later commits, however long the download takes.
+  // While a checkpoint is on offer, commits are not dropped because of their age. A broker that downloads the
+  // checkpoint needs all later commits, however long the download takes.
   const int64_t min_age_ms = checkpoint_.empty() ? commits_.back().header.age_ms - kCatalogFeedAgeMs : 0;
   while (commits_.size() > 1 &&
          (commit_bytes_ > kCatalogPageBytes || commits_.front().header.age_ms < min_age_ms)) {

@@ -5,7 +5,8 @@
 
 namespace dohle::archive {
 
-// The codecs find these overloads through their own namespace, so an anonymous one would hide them.
+// These overloads are static instead of being in an anonymous namespace, where the codecs' argument-dependent
+// lookup would not find them.
 static void Fields(FieldEncoder& encode, const Status& status) {
   encode(status.code(), CauseOf(status), std::string(Message(status)));
 }

@@ -10,7 +10,8 @@ namespace {
 
 constexpr absl::Duration kPollInterval = absl::Seconds(1);
 constexpr absl::Duration kCallTimeout = absl::Seconds(30);
-// The last known health stays in place for this long, so that the election of a controller raises no alert.
+// If no controller reports the archive's health, the broker keeps the last known value for this long. The
+// election of a new controller therefore raises no alert.
 constexpr absl::Duration kHealthLifetime = absl::Seconds(30);
 
 Status StoppingError() { return MakeStatus(StatusCode::kCancelled, "This broker is stopping."); }
@@ -40,7 +41,8 @@ void CatalogReplica::Stop() {
   wake_.Notify();
 }
 
-// A new controller should learn the sequence of this catalog before it takes the journal over.
+// Poll the new controller at once, so that it learns the last commit that this broker has seen before it
+// takes the journal over. It uses that sequence to detect that the bucket has lost commits.
 env::Task<void> CatalogReplica::OnLeaderChange(metadata::QuorumLeader) {
   wake_.Notify();
   co_return;

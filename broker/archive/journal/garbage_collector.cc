@@ -16,8 +16,9 @@ constexpr size_t kMaxGarbage = 500'000;
 constexpr size_t kMaxCondemned = 10'000;
 constexpr size_t kParallelDeletes = 8;
 constexpr int kMaxFruitlessPasses = 3;
-// However short the delay is, a leader gets this much time to commit a chunk, or to report that it relies on
-// one.
+// An unreferenced chunk that would extend its archived log is kept for at least this time, even if the
+// configured delay is shorter. That gives the leader time to commit the chunk, or to report that the catalog
+// lacks its records.
 constexpr absl::Duration kMinOrphanAge = absl::Seconds(10);
 constexpr absl::Duration kMinBusyInterval = absl::Seconds(1);
 constexpr absl::Duration kMinIdleInterval = absl::Minutes(5);
@@ -42,7 +43,8 @@ struct GarbageCollector::Pass {
   JournalState before;                           // The durable state when the pass began.
   StatusOr<JournalState> base = JournalState();  // The first base of that state's window.
   std::set<PackId> base_packs;
-  // The chunks and packs of `before` that no listing has shown with at least this size yet.
+  // The chunks and packs that `before` needs, each with its minimum size. An entry is removed when a listing
+  // shows the object with at least that size, so the remaining objects are missing or too short.
   std::map<PackId, uint64_t> unlisted;
 };
 
@@ -100,7 +102,8 @@ int64_t GarbageCollector::KeepFrom(const Pass& pass) const {
   const bool began_during_pass = !window.spans.empty() && window.start() > pass.before.last.sequence;
   if (!pass.base.ok() || began_during_pass) return 0;
   if (!DOHLE_RULE(collect_outside_window)) return kEndlessSequence;
-  // Even orphans stay while they are in the window, because a leader can upload packs for hours before it commits them.
+  // Every object that was uploaded since the start of the window is kept, even if no commit refers to it. A
+  // leader can upload packs for hours before it commits them.
   return std::min({pass.before.window.start(), pass.before.window.OldestUpload(), window.OldestUpload()});
 }
 
@@ -150,7 +153,8 @@ env::Task<Status> GarbageCollector::FindGarbage() {
   listed_uploads_ = 0;
   Status status = co_await ListUploads(kChunkPrefix, pass);
   if (status.ok()) status = co_await ListUploads(kPackPrefix, pass);
-  // A successor may have collected the objects that seem to be missing.
+  // Before acting on the listing, check that no other controller has taken the journal over. Such a
+  // controller may have deleted the objects that seem to be missing.
   if (status.ok() && (has_garbage() || !pass.unlisted.empty() || !pass.base.ok()))
     status = co_await writer_.CheckOwnership();
   if (!status.ok()) co_return status;
@@ -166,7 +170,8 @@ bool GarbageCollector::Condemn(const std::string& key) {
   if (age < options_.delete_delay || !may_delete_(nullptr)) return false;
   if (const std::optional<ChunkName> name = ParseChunkKey(key)) {
     const auto log = writer_.state().catalog.Find(name->partition);
-    // Admit() takes a key off the garbage list before a commit can name it.
+    // The catalog cannot refer to this chunk, because Admit() removes a key from the list of garbage before
+    // the key is committed.
     const Chunk* live = log == nullptr ? nullptr : log->Find(std::max(name->base_offset, log->start_offset));
     DOHLE_CHECK(live == nullptr || ChunkKey(name->partition, *live) != key);
     const bool extends_log = log == nullptr || name->base_offset >= log->end_offset();
@@ -196,7 +201,8 @@ env::Task<Status> GarbageCollector::RunPass() {
   std::vector<std::string> keys;
   keys.reserve(garbage_since_.size());
   for (const auto& [key, since] : garbage_since_) keys.push_back(key);
-  // An error ends only its own directory, because a bucket can lock young checkpoints while old packs are free.
+  // After a failed deletion, only the remaining objects in the same top-level directory are skipped. An
+  // object lock on the bucket can still protect recent checkpoints while old packs can already be deleted.
   std::map<std::string, Status> results;
   const auto remove = [&](size_t i) {
     return DeleteIfDue(keys[i], &results[keys[i].substr(0, keys[i].find('/'))]);

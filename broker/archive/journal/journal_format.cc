@@ -15,7 +15,8 @@ namespace {
 constexpr int64_t kJournalVersion = 1;
 constexpr int64_t kRecordVersion = 0;
 constexpr size_t kChecksumBytes = sizeof(uint32_t);
-constexpr int64_t kMaxSequence = INT64_MAX / 2;  // Arithmetic on a sequence or a time cannot overflow.
+// Decoded sequences and times must not exceed this value, so that arithmetic on them cannot overflow.
+constexpr int64_t kMaxSequence = INT64_MAX / 2;
 
 enum class RecordType : int64_t {
   kLogChange = 1,
@@ -87,7 +88,9 @@ Status CheckPoint(const RestorePoint& point) {
 // Applies the records of one object.
 class RecordReplayer {
  public:
-  // Other states share the last span, so the records change a copy. Without a window, that copy is discarded.
+  // The records modify the last span of the window, which other JournalStates share, so the constructor
+  // replaces that span with a copy. If the window is empty, the records modify a dummy span, which is
+  // discarded.
   explicit RecordReplayer(JournalState& state, OwnBackups* own = nullptr)
       : state_(state), catalog_(state.catalog), window_(state.window), own_(own) {
     if (window_.spans.empty()) return;
@@ -150,7 +153,8 @@ class RecordReplayer {
     return NewerFormatError();
   }
 
-  // Updates the unusable objects, and the points that need them, after the last record.
+  // Must be called after the last record. Updates the list of unusable objects, and the ranges of restore
+  // points that are affected by damage.
   void Finish(bool is_checkpoint) {
     const std::shared_ptr<const UnusableObjects> before = catalog_.unusable;
     ApplyFindings(catalog_, findings_);

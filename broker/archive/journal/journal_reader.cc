@@ -18,7 +18,8 @@ constexpr size_t kSequenceDigits = 20;
 constexpr size_t kBytesPerRead = 8 << 20;
 constexpr size_t kMaxObjectBytes = size_t{2} << 30;
 constexpr int64_t kParallelReads = 64;
-constexpr int64_t kCommitsPerGroup = 500;  // With their copies, they fill one page of a listing.
+// A group of this many commits and their second copies fills one page of a listing, which has 1,000 keys.
+constexpr int64_t kCommitsPerGroup = 500;
 
 // Adds the key and the remedy to an error of the format.
 Status InObject(const Status& status, std::string_view key) {
@@ -106,7 +107,8 @@ env::Task<StatusOr<int64_t>> FindLastCommit(ObjectStore& store, int64_t checkpoi
   co_return last;
 }
 
-// Begins at the newest readable one of `checkpoints` and the bases, or else before the first commit.
+// Loads the state after the commit `last`. The replay begins at the newest readable snapshot among
+// `checkpoints` and the bases in the store. If there is no such snapshot, it begins with the first commit.
 env::Task<StatusOr<LoadedJournal>> LoadFrom(ObjectStore& store, env::BlockingPool* pool,
                                             std::multiset<int64_t> checkpoints, int64_t last) {
   DOHLE_CO_ASSIGN_OR_RETURN(auto bases, co_await ListSequences(store, kBasePrefix, last + 1));
@@ -167,7 +169,8 @@ env::Task<StatusOr<JournalObject>> ReadJournalObject(ObjectStore& store, std::st
   co_return InObject(verdict.status, key);
 }
 
-// The copy comes first. If an original gets lost, a stale writer can put its own in that place.
+// The second copy is read first, because it is more trustworthy. If the original object gets lost, a deposed
+// controller can create its own commit under the original's key.
 env::Task<StatusOr<JournalObject>> ReadEitherCopy(ObjectStore& store, std::string_view prefix,
                                                   int64_t sequence) {
   StatusOr<JournalObject> copy = co_await ReadJournalObject(store, JournalKey(prefix, sequence, true));
@@ -199,7 +202,9 @@ env::Task<StatusOr<LoadedJournal>> SalvageJournal(ObjectStore& store, env::Block
                                                   JournalState known) {
   DOHLE_CO_ASSIGN_OR_RETURN(auto checkpoints, co_await ListSequences(store, kCheckpointPrefix));
   int64_t last = -1;
-  // With this order, every commit that is deleted during the first listing has a checkpoint in the second.
+  // The owner of the archive may be deleting old commits during this call. The checkpoints are therefore
+  // listed again after the commits. If a commit was deleted while the commits were listed, the second listing
+  // shows a checkpoint that covers it.
   do {
     DOHLE_CO_ASSIGN_OR_RETURN(last, co_await FindLastCommit(store, Newest(checkpoints)));
     DOHLE_CO_ASSIGN_OR_RETURN(checkpoints, co_await ListSequences(store, kCheckpointPrefix));

@@ -11,8 +11,9 @@
 namespace dohle::archive {
 namespace {
 
-// Restored metadata can predate the tiering of a topic. Its leaders would take that for a request to delete the
-// topic's objects, which hold the only copy of the newer records.
+// Returns an error if the catalog has chunks of a topic that is not tiered in `image`. That happens if the
+// metadata was restored to a time before tiering was enabled for the topic. The leaders would conclude that
+// the user has disabled tiering, and would delete the chunks, which hold the only copy of the newer records.
 Status CheckArchivedTopicsAreTiered(const Catalog& catalog, const metadata::MetadataImage& image) {
   for (const auto& [id, partitions] : catalog.topics) {
     const metadata::TopicImage* topic = image.topics.Find(id);
@@ -95,12 +96,14 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
         "again on empty volumes with a new cluster id, and request the restore.",
         ToString(last.archive_id), last.owner);
   }
-  // A recovery of the quorum can lose the records of later writers, and an administrator has confirmed it.
+  // A recovery of the controller quorum can lose the metadata records that identify the journal's latest
+  // writers. An administrator has confirmed that recovery, so the journal still counts as this cluster's own.
   const bool recovered = anchor.writer_epoch && recovery::GenerationOf(last.metadata_offset.value()) <
                                                     recovery::GenerationOf(term.start_offset.value());
   const bool accounted = AccountsFor(anchor, last);
   const bool is_own = last.owner == options.owner && (accounted || recovered);
-  // In all other cases the metadata may be older than the archive, so no topic is taken for deleted.
+  // In a normal failover, the takeover needs no records. In all other cases, the metadata may be older than
+  // the archive, so a topic that the metadata lacks must not be treated as deleted.
   if (is_own && !recovered) return takeover;
   if (!is_own && last.owner != options.previous_owner) {
     return MakeStatus(
@@ -116,7 +119,8 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
   }
   DOHLE_RETURN_IF_ERROR(CheckArchivedTopicsAreTiered(state.catalog, image));
   takeover.stray_topics = DeletedTopics(state, image);
-  // The window keeps the backups of lost topics, like those of deleted ones.
+  // Only topics with an archived log are recorded as stray. If a lost topic has only a backup, the earlier
+  // restore points keep its records until they expire, as they do for a deleted topic.
   std::erase_if(takeover.stray_topics, [&](const TopicId& id) { return !state.catalog.topics.Contains(id); });
   return takeover;
 }
@@ -142,7 +146,8 @@ Status CheckReset(const JournalState& state, const ResetRequest& request) {
   }
   if (const Status kept = CheckInWindow(state.window, request.point); !kept.ok())
     return MakeStatus(StatusCode::kAlreadyExists, ErrorCause::kForeignOwner, "{}", Message(kept));
-  // Silence is no substitute for consent, because the owner may only be cut off from the store, or hibernating.
+  // The user must name the old owner, even if that cluster has not written for a long time. It may only be
+  // cut off from the store, or hibernating.
   if (!request.take_over_from.empty() && request.take_over_from == state.last.owner) return OkStatus();
   return MakeStatus(
       StatusCode::kAlreadyExists, ErrorCause::kTakeoverNeedsConsent,
@@ -161,7 +166,8 @@ StatusOr<JournalCommit> PlanReset(const JournalState& source, CatalogReset reset
   for (const auto& [id, partitions] : source.catalog.topics) {
     if (source.stray_topics.contains(id) || !DOHLE_RULE(reset_cuts_chunks)) continue;
     for (const auto& [index, log] : partitions) {
-      // Later chunks can hold records from after the point.
+      // Keep only the chunks on which the partition's backup relies. Later chunks can hold records that were
+      // produced after the restore point.
       LogChange cut{.partition = {id, index}, .expected_sequence = log->sequence, .truncate_to = Offset(0)};
       const auto backup = catalog.FindBackup(cut.partition);
       if (backup != nullptr && backup->start_offset < backup->chunks_end) {
@@ -204,7 +210,9 @@ Status CheckProposer(const metadata::MetadataImage& image, NodeId broker, const 
     if (partition != nullptr && std::ranges::count(partition->replicas, broker) > 0) return OkStatus();
     return MakeStatus(StatusCode::kAborted, "Broker {} has no replica of the partition.", broker.value());
   }
-  // Followers with newer metadata than their leader may already have dropped the records again.
+  // A leader with outdated metadata may try to clear the archive of a topic for which tiering has been
+  // enabled again. That is refused, because followers with the newer metadata may already have dropped their
+  // local copies.
   if (topic != nullptr && change.truncate_to && !change.set_aside && controller::IsTiered(image, topic->name))
     return MakeStatus(StatusCode::kAborted, "The topic is tiered again, so its archived records are kept.");
   if (partition != nullptr && broker != kNoNode && partition->leader == broker &&

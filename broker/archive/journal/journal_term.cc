@@ -54,7 +54,9 @@ void JournalTerm::OnAnchored() {
   HaltIfCommitsAreLost();
 }
 
-// An earlier controller has written that sequence too, so the bucket has lost its commit.
+// Halts if a broker has received a commit from an earlier controller whose sequence is at least that of this
+// term's first commit. This controller could only use that sequence because the bucket has lost the earlier
+// commit.
 void JournalTerm::HaltIfCommitsAreLost() {
   if (state_ == State::kServing && Witnessed(archive_id_) >= takeover_sequence_)
     Halt(LostCommitsError(Witnessed(archive_id_)));
@@ -66,12 +68,16 @@ void JournalTerm::Halt(Status reason) {
   state_ = std::max(state_, State::kHalted);
 }
 
-// Before the takeover, another owner is a refusal that the administrator can lift.
+// Returns true if another writer has taken the journal from this controller, which is final for this term.
+// Before this controller's own takeover, the same error only means that the archive has another owner, which
+// the administrator can still resolve.
 bool JournalTerm::IsFenced(const Attempt& attempt) const {
   return takeover_sequence_ >= 0 && ProblemOf(attempt.status) == ArchiveProblem::kForeignOwner;
 }
 
-// A deposed controller is expected to meet the objects of its successor, which is no reason for an alert.
+// A controller that has been deposed without knowing it fails when it finds the objects of its successor.
+// That is normal and must not raise an alert, so a failure is reported only after a proof that this
+// controller is still active.
 bool JournalTerm::NeedsProof(const Attempt& attempt) const {
   if (attempt.status.ok()) return false;
   const Failures& failures = attempt.loop == Attempt::Loop::kCommits ? commits_ : maintenance_;
@@ -96,7 +102,9 @@ bool JournalTerm::IsFromOtherTerm(const CommitHeader& known) const {
   return known.sequence < 0 || known.controller_epoch != epoch_;
 }
 
-// A catalog from another term may be that of a successor, which this controller must not replace with its own.
+// A request needs a proof of leadership if it asks for a fresh catalog, proposes changes, or comes from a
+// broker whose catalog is from another term. That catalog may come from a newer controller, and this
+// controller must not replace it with its own older one.
 bool JournalTerm::NeedsProof(const CatalogRequest& request) const {
   return request.fresh || !request.changes.empty() || IsFromOtherTerm(request.known);
 }
@@ -131,8 +139,10 @@ void JournalTerm::EndCommit(bool decided) {
   }
 }
 
-// A replica must not drop records on the strength of chunks that the journal may no longer name. Nor may a refill end
-// below records that the journal may be about to name.
+// While a truncation is undecided, the catalog has chunks that the journal may already have removed, and a
+// replica must not drop its local copies of them. While a change is being committed for a partition whose
+// uncleanly elected leader is recovering records from the bucket, the catalog may lack records that this
+// leader must get.
 bool JournalTerm::IsSettled(const metadata::MetadataImage& image) const {
   return std::ranges::none_of(staged_, ProposesTruncation) &&
          std::ranges::none_of(queued_, ProposesTruncation) && !ChangesRefilledPartition(staged_, image);
@@ -148,7 +158,8 @@ bool JournalTerm::MayDelete(const metadata::MetadataImage& image, const Partitio
     const auto report = records_missing_.find(id);
     if (report == records_missing_.end() ? !broker.fenced : report->second) return false;
   }
-  // Only a leader would report that it relies on the chunk.
+  // The object is an unreferenced chunk if `partition` is set. Keep it while the partition has no leader,
+  // because only a leader would report that it needs the chunk's records.
   const metadata::TopicImage* topic = partition == nullptr ? nullptr : image.topics.Find(partition->topic_id);
   const auto* registration = topic == nullptr ? nullptr : topic->Partition(partition->index);
   return registration == nullptr || registration->leader != kNoNode;

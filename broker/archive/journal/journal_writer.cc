@@ -13,7 +13,8 @@ namespace dohle::archive {
 namespace {
 
 constexpr std::string_view kWriteCheckKey = "write-check";
-constexpr int64_t kMaxCommitsPerCheckpoint = 1000;  // It bounds the work of the next controller.
+// A checkpoint is written after this many commits, which limits how many the next controller must replay.
+constexpr int64_t kMaxCommitsPerCheckpoint = 1000;
 constexpr int kCopies = 2;
 
 Status FencedError() {
@@ -30,7 +31,7 @@ env::Task<Status> CreateObject(object_store::ObjectStore& store, std::string_vie
 }  // namespace
 
 void JournalWriter::Reset(JournalState state) {
-  // Only a takeover begins again, and it writes no checkpoint.
+  // This method is only called during a takeover, which precedes the first checkpoint of the term.
   DOHLE_CHECK(checkpoint_ < 0);
   state_ = std::move(state);
   staged_.reset();
@@ -40,7 +41,8 @@ bool JournalWriter::Needs(const ChunkName& name) const {
   return RefersTo(state_.catalog, name) || (staged_ && RefersTo(staged_->result.catalog, name));
 }
 
-// The new state comes from the encoded bytes, so the writer cannot store a commit that readers would reject.
+// The new state is computed by decoding the encoded commit, as a reader would. The writer therefore cannot
+// store a commit that readers would reject.
 Status JournalWriter::Stage(const JournalCommit& commit) {
   DOHLE_CHECK(!staged_);
   std::string bytes = EncodeCommit(commit);
@@ -61,8 +63,9 @@ env::Task<StatusOr<JournalObject>> JournalWriter::Flush() {
   DOHLE_CHECK(staged_.has_value());
   const CommitHeader header = staged_->result.last;
   Status status = co_await CreateOnce(JournalKey(kCommitPrefix, header.sequence), staged_->bytes, header.id);
-  // The key may only have been free because a successor has already collected its own commit with that
-  // sequence.
+  // A successful Create does not prove that this writer still owns the journal. A newer controller may have
+  // used the same sequence long ago, and may have deleted that commit since. Its checkpoint would reveal
+  // that.
   if (status.ok()) status = co_await CheckJournal(/*read_last_commit=*/false);
   if (status.ok()) {
     status = co_await CreateOnce(JournalKey(kCommitPrefix, header.sequence, true), staged_->bytes, header.id);
@@ -95,7 +98,9 @@ env::Task<Status> JournalWriter::CheckJournal(bool read_last_commit) {
   if (last.sequence >= 0 && (read_last_commit || !has_checkpoint)) {
     const StatusOr<JournalObject> commit = co_await ReadEitherCopy(store_, kCommitPrefix, last.sequence);
     if (commit.ok() && commit->header.id != last.id) co_return FencedError();
-    // The chunks are probably lost too, so a repair would make the replicas drop the only copies of records.
+    // If both the last commit and the checkpoint are gone, the bucket has probably lost the chunks too.
+    // Writing a new checkpoint would hide that, and the replicas would continue to drop segments that are the
+    // only copies of their records.
     if (absl::IsDataLoss(commit.status()) && !has_checkpoint)
       co_return WrongArchiveError(ToString(last.archive_id));
     DOHLE_CO_RETURN_IF_ERROR(RepairIfDamaged(commit.status(), last.sequence));

@@ -27,17 +27,23 @@ constexpr CheckRate kUrgentRate{absl::Milliseconds(250), 32 << 20};
 constexpr size_t kMaxSuspects = 10'000;
 constexpr size_t kSuspectsPerStep = 32;
 constexpr size_t kParallelObjectChecks = 4;
-// A broker with a wrong key or URL suspects the same intact objects again and again.
+// After an object has been checked, further reports about it are ignored for this long. A broker with a wrong
+// key or URL would otherwise have the same intact objects checked again and again.
 constexpr absl::Duration kSuspectInterval = absl::Seconds(30);
 constexpr size_t kObjectsPerRefill = 1000;
-// A sweep pauses between two cycles for this multiple of the delay of deletions, which yields six hours by default.
+// After a background check has visited all its objects, it pauses for this multiple of
+// JournalOptions::delete_delay before it starts again. That is six hours by default.
 constexpr int kDelaysBetweenCycles = 6;
 constexpr absl::Duration kMinCyclePause = absl::Seconds(10);
-// The replay of a commit visits the whole catalog, so the next one waits for this multiple of its duration.
+// Replaying a commit to find the objects that it has retired is expensive, because it visits the whole
+// catalog. The next commit is therefore replayed only after this multiple of the time that the previous one
+// took.
 constexpr int kPausePerReplayTime = 10;
 
-// Advances `state` by `commit`, and returns the objects that it has taken out of use. The parts of a shared pack go out
-// of use one by one, so `packs` remembers all parts of each pack from the first state that has it.
+// Applies `commit` to `state`, and returns the objects that the catalog needed before the commit and no
+// longer needs. A pack can hold batches of several partitions, which stop needing it at different times. To
+// return such a pack with all its byte ranges, the function remembers them in `packs` when it first sees the
+// pack.
 StatusOr<std::vector<StoredObject>> RetiredBy(JournalState& state,
                                               std::map<PackId, std::vector<PackRange>>& packs,
                                               std::string_view commit) {
@@ -70,7 +76,9 @@ env::Task<void> ConfirmInto(object_store::ObjectStore& store, const StoredObject
   verdict = co_await ConfirmObject(store, object);
 }
 
-// Returns whether `state` lacks the finding that `entry` is unusable, and still has a use for it.
+// Returns true if it is worth recording that the object of `entry` is unusable. That is not so if no kept
+// restore point needs the object, if `state` has recorded the finding already, or if its list of unusable
+// objects is full.
 bool IsNewFinding(const JournalState& state, const UnusableObject& entry) {
   if (!entry.in_use() && entry.end <= state.window.start()) return false;
   const UnusableObjects* known = state.catalog.unusable.get();
@@ -87,7 +95,8 @@ void ObjectChecker::Suspect(const PackId& id) {
   const Catalog& catalog = writer_.state().catalog;
   if (catalog.IsUnusable(id) && catalog.unusable->at(id).in_use()) return;
   suspects_.insert(id);
-  // The newest objects matter most, because the brokers are most likely to still have their records.
+  // If there are too many suspects, drop the oldest object. The newest ones matter most, because the brokers
+  // are most likely to still have their records and can upload them again.
   if (suspects_.size() > kMaxSuspects) suspects_.erase(suspects_.begin());
   DOHLE_CHECK(suspects_.size() <= kMaxSuspects);
 }
@@ -159,7 +168,8 @@ env::Task<uint64_t> ObjectChecker::Examine(std::vector<UnusableObject> objects) 
     if (verdicts[i].unusable()) failed.insert(objects[i].object.id());
   }
   if (failed.empty() || !DOHLE_RULE(record_unusable_objects)) co_return bytes;
-  // All objects seem unusable if this node's keys are unreadable, or if the bucket has been replaced.
+  // Record nothing unless the journal itself is readable. If this node cannot read its encryption keys, or if
+  // the bucket has been replaced, every object seems unusable.
   const Status readable = co_await writer_.CheckOwnership();
   if (!readable.ok()) co_return bytes;
   // The collector may have deleted an object that became unused after it was queued.
@@ -215,7 +225,8 @@ env::MonotonicTime ObjectChecker::NextCycle() const {
 env::Task<void> ObjectChecker::QueueInUse(Sweep& sweep) {
   if (cycle_end_ < 0) {
     cycle_end_ = writer_.state().last.sequence;
-    // A cycle can take longer than a controller's term, so the first one begins at a random place.
+    // Checking all objects can take longer than a controller's term. The first cycle of a term therefore
+    // begins at a random object, so that frequent failovers do not keep the newer objects from being checked.
     const uint64_t skipped = first_cycle_ ? env_.random.Below(static_cast<uint64_t>(cycle_end_) + 1) : 0;
     cursor_ = {static_cast<int64_t>(skipped) - 1, UINT64_MAX};
   }
@@ -277,7 +288,8 @@ Status DescribeUnusableObjects(const Catalog& catalog, const metadata::MetadataI
   const metadata::TopicImage* topic =
       example->chunk ? image.topics.Find(example->partition.topic_id) : nullptr;
   if (topic != nullptr) {
-    // A replica may have replaced the last records of the chunk.
+    // Take the end offset from the current catalog. If a replica has uploaded the last part of the chunk
+    // again, the chunk is now shorter than when it was found unusable.
     const auto log = FindOrEmpty(&catalog, example->partition);
     const Chunk* chunk = log->Find(std::max(example->chunk->base_offset, log->start_offset));
     DOHLE_CHECK(chunk != nullptr);

@@ -66,7 +66,9 @@ env::Task<env::MonotonicTime> ReplayChecker::Step(bool base_pending) {
     SuspectAll(/*full=*/true);
 
   Status status;
-  // A predecessor may have failed before it wrote the base that should have ended some damage.
+  // While damage is recorded, the journal is listed even if background checks are disabled. A new base should
+  // keep that damage from affecting later restore points, but an earlier controller may have failed before
+  // writing that base.
   const bool lists_routinely = options_.check_in_background || !scope.window.damage.empty();
   if (std::exchange(listing_requested_, false) || (lists_routinely && began >= list_at_)) {
     status = co_await FindMissing(scope);
@@ -77,7 +79,8 @@ env::Task<env::MonotonicTime> ReplayChecker::Step(bool base_pending) {
     co_await FindRestored(scope);
     recheck_at_ = clock_.Now() + std::min(interval, kMaxRecheckInterval);
   }
-  // The newest points matter most. A suspect that is newer than the scope waits for the next step.
+  // Check the newest suspect span first, because its restore points matter most. If that span began after
+  // `scope` was taken, it waits for the next step.
   if (status.ok() && !suspects_.empty() && *suspects_.rbegin() <= scope.last) {
     const int64_t base = suspects_.extract(*suspects_.rbegin()).value();
     if (base >= scope.window.start()) status = co_await CheckSpan(scope, base);
@@ -135,7 +138,8 @@ env::Task<StatusOr<SpanDamage>> ReplayChecker::ReadSpan(const Scope& scope, int6
     for (size_t i = 0; i < headers.size(); ++i) {
       const StatusOr<CommitHeader>& header = headers[i];
       if (!header.ok() && !IsUnreadable(header.status())) co_return header.status();
-      // A stale writer can put its own commit in the place of a lost one.
+      // A readable commit also counts as damage if it does not follow the previous one. After a commit is
+      // lost, a deposed controller can create its own commit under the same key.
       if (!header.ok() || (previous_id && *previous_id != header->previous_id)) {
         damage.unreadable_commit = first + static_cast<int64_t>(i);
         co_return damage;
@@ -152,9 +156,11 @@ env::Task<Status> ReplayChecker::CheckSpan(const Scope& scope, int64_t base) {
   findings_.erase(base);
   const SpanDamage known = writer_.staged_state().window.DamageOf(base);
   if (found == known) co_return OkStatus();
-  // All objects seem unreadable if this node's keys are unreadable, or if the bucket has been replaced.
+  // Record nothing unless the end of the journal is readable. If this node cannot read its encryption keys,
+  // or if the bucket has been replaced, every object seems unreadable.
   DOHLE_CO_RETURN_IF_ERROR(co_await writer_.CheckOwnership());
-  // The collector may have deleted the span while it was being read.
+  // If the span has expired during the check, the garbage collector may have deleted its objects, which is no
+  // damage.
   if (base < writer_.state().window.start()) co_return OkStatus();
   findings_[base] = found;
   if (found.unreadable_commit >= known.unreadable_commit) co_return OkStatus();
@@ -162,7 +168,8 @@ env::Task<Status> ReplayChecker::CheckSpan(const Scope& scope, int64_t base) {
                       "The commit {} in {} is missing or damaged, so the restore points that need it are no "
                       "longer complete. Restore it from an earlier version in the bucket if you need them.",
                       JournalKey(kCommitPrefix, found.unreadable_commit), options_.url);
-  // The next controller would have to replay that commit.
+  // If the unreadable commit is newer than the last checkpoint, the next controller could not load the
+  // journal. Make the writer store a new checkpoint.
   if (found.unreadable_commit > writer_.checkpoint())
     writer_.OnDamage(DataLossError("A commit is unreadable."));
   noticed_damage_ = writer_.damaged_sequence();

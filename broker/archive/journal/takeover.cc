@@ -8,13 +8,16 @@
 namespace dohle::archive {
 
 bool Takeover::MustWait(const metadata::MetadataImage& image) const {
-  // The first records of a new cluster determine whether it is being restored.
+  // Wait for the bootstrap records of a new cluster. Until they exist, it is unknown whether the cluster is
+  // being restored.
   if (image.features.metadata_version() <= 0) return true;
   const RestoreDemands demands = options_.restore_demands(image);
   return demands.metadata_incomplete && !demands.reset;
 }
 
-// A cluster resets at most once. Otherwise it could take the archive back from a later restore.
+// Returns the reset of the catalog that a cluster restore still has to perform, if any. A cluster resets the
+// catalog at most once. Otherwise it could take the archive back from another cluster that was restored
+// later.
 std::optional<ResetRequest> Takeover::DueReset(const JournalState& state,
                                                const metadata::MetadataImage& image) const {
   const std::optional<ResetRequest> request = options_.restore_demands(image).reset;

@@ -49,7 +49,9 @@ void Window::UpdateDamage(const std::vector<SpanDamage>& findings) {
   if (damage.empty() && findings.empty()) return;
   std::vector<SpanDamage> updated;
   unreplayable.clear();
-  bool reaches_base = false;  // True if the spans so far lead to the next base, which is then not needed.
+  // True if the previous span can be replayed to its end. That yields the same state as the next base, so an
+  // unreadable base does no harm then.
+  bool reaches_base = false;
   for (size_t i = 0; i < spans.size(); ++i) {
     const auto found = std::ranges::find(findings, spans[i]->base, &SpanDamage::base);
     const SpanDamage span = found == findings.end() ? DamageOf(spans[i]->base) : *found;
@@ -95,7 +97,8 @@ int64_t Window::OldestUpload() const {
 std::vector<int64_t> PossibleStarts(const Window& window, const WindowLimits& limits) {
   int64_t needed = DOHLE_RULE(window_keeps_held_points) ? limits.oldest_held_point : kEndlessSequence;
   RestorablePeriod period = window.Restorable();
-  // If no point is complete, the last one that only lacks an object stays, because the object may be restored.
+  // The last complete restore point must not expire. If there is none, keep the last one that would be
+  // complete if no object were missing or damaged, because the administrator may still recover those objects.
   if (period.last_complete.sequence < 0) period = Window{.spans = window.spans}.Restorable();
   const int64_t last = (period.last_complete.sequence >= 0 ? period.last_complete : period.last).sequence;
   if (!limits.backup_has_ended && DOHLE_RULE(window_keeps_last_complete)) needed = std::min(needed, last);
@@ -108,7 +111,9 @@ std::vector<int64_t> PossibleStarts(const Window& window, const WindowLimits& li
     }
     const int64_t base = window.spans[next]->base;
     if (base >= needed) break;
-    // A base between a reset and its source does not name the objects that the reset has brought back.
+    // If a cluster restore has reset the catalog to an earlier restore point, the window must not start
+    // between that restore point and the reset. A base in between does not refer to the objects that the
+    // reset has brought back, so the garbage collector would delete them.
     const auto is_split = [&](const CatalogReset& reset) {
       return reset.point <= base && base < reset.sequence;
     };

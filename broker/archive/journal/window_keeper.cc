@@ -7,10 +7,14 @@
 namespace dohle::archive {
 namespace {
 
-constexpr int64_t kMaxCommitsPerSpan = 720;  // It bounds the work of loading a point.
+// A new base is written after this many commits, which limits the replay that loading a restore point needs.
+constexpr int64_t kMaxCommitsPerSpan = 720;
 constexpr int64_t kMinSpansPerRetention = 8;
-constexpr absl::Duration kMaxRetention = absl::Hours(1'000'000);  // Adding it to an age cannot overflow.
-// A failover loses the time since the last commit, so even a controller without a backup records the age.
+// A longer retention is reduced to this value, so that adding it to the age of the archive cannot overflow.
+constexpr absl::Duration kMaxRetention = absl::Hours(1'000'000);
+// Restore points expire by the age of the archive, which is stored in each commit. A failover loses the time
+// since the last commit. If the backup is disabled, commits can be rare, so the controller writes one after
+// this time just to store the age.
 constexpr int64_t kMaxUnrecordedAgeMs = 3'600'000;
 
 }  // namespace
@@ -65,7 +69,8 @@ bool WindowKeeper::Prepare(const RestoreDemands& demands, JournalCommit& commit)
     const WindowSpan& span = *window.spans.back();
     const bool is_old =
         commit.point && header.age_ms - span.begin_age_ms >= retention_ms / kMinSpansPerRetention;
-    // Later points must not depend on a damaged commit.
+    // Start a new base if the current span is old or long enough. Also start one after damage to the journal,
+    // so that later restore points do not depend on a damaged commit.
     commit.is_base = is_old || header.sequence - span.base >= kMaxCommitsPerSpan || writer_.needs_commit() ||
                      !window.CanReplay(header.sequence);
   } else {
@@ -85,7 +90,8 @@ env::Task<Status> WindowKeeper::WriteBase() {
   if (!needs_base()) co_return OkStatus();
   const Status written = co_await writer_.WriteState(kBasePrefix, *unwritten_base_);
   DOHLE_CHECK(needs_base());
-  // A damaged object cannot be replaced, so only the next base can help.
+  // If a damaged object already has the key of this base, it cannot be overwritten. The base is then given
+  // up, because only a base with a later sequence can help.
   if (written.ok() || absl::IsDataLoss(written)) unwritten_base_.reset();
   has_base_ |= written.ok();
   co_return written;
