@@ -19,15 +19,18 @@ namespace {
 using storage::RemoteReadPlan;
 
 constexpr absl::Duration kLoadTimeout = absl::Seconds(30);
-// A failure is returned for this long without a new attempt, so that eager clients do not flood the store.
+// After a read has failed, further fetches of that offset get the same error for this long without a new
+// attempt. Clients that retry quickly would otherwise flood the store.
 constexpr absl::Duration kRetryPause = absl::Seconds(1);
-// A reader that pauses this long needs little read-ahead, and leaves its share of the cache to the others.
+// A consumer that pauses this long between fetches counts as idle. It gets little read-ahead, which leaves
+// its share of the cache to the others.
 constexpr absl::Duration kIdleTime = absl::Milliseconds(500);
 constexpr absl::Duration kCursorLifetime = absl::Seconds(10);
 constexpr int64_t kLastErrorLifetimeMs = 300'000;
 constexpr size_t kMaxCursors = 20'000;
 
-// The read-ahead window is a multiple of the bytes that a reader has consumed, so a short read wastes little.
+// The cache reads ahead by this multiple of the bytes that a consumer has read sequentially so far. A
+// consumer that reads only a little therefore causes few wasted downloads.
 constexpr uint64_t kWindowPerConsumedByte = 8;
 constexpr uint64_t kMaxWindowBytes = 64 << 20;
 constexpr uint64_t kRecallBytes = 4 << 20;
@@ -63,7 +66,9 @@ class ArchiveReader::Core {
     if (stopped_) return StoppedError();
     const storage::ReadOptions& options = plan.options;
     uint64_t max_bytes = options.max_bytes;
-    // Clients that do not read their responses make the responses of the others smaller, but never stop them.
+    // If unsent responses hold too much memory, for example because clients do not read them, new responses
+    // are made smaller. Each fetch can still get at least one batch, so that other consumers keep making
+    // progress.
     if (*response_bytes_ > cache_bytes_ / 4)
       max_bytes = options.min_one_batch ? std::min(max_bytes, kReducedResponseBytes) : 0;
     storage::ReadResult result;
@@ -79,7 +84,8 @@ class ArchiveReader::Core {
     }
     if (located->end_offset == options.offset) return result;
     std::string records = Consume(access, *located);
-    // A consumer advances only by batches, so an empty one leads it past the records that compaction has removed.
+    // If compaction has removed all records in the range, return an empty batch that spans it. A consumer
+    // advances its position only when it receives a batch.
     if (records.empty()) records = storage::EmptyBatch(options.offset, located->end_offset, plan.epochs);
     result.records = ToResponse(std::move(records));
     result.has_more = located->end_offset < options.upper_bound;
@@ -96,7 +102,7 @@ class ArchiveReader::Core {
     auto found =
         co_await WithCatalog<std::optional<storage::TimestampedOffset>>(partition, plan, deadline, attempt);
     const Position position{partition, kNoOffset};
-    // The client chooses the timeout, so reaching it is no evidence against the store.
+    // A timeout is not reported as a problem of the store, because the client has chosen its length.
     if (!found.ok() && clock_.Now() >= deadline)
       co_return absl::DeadlineExceededError(found.status().message());
     if (!found.ok()) co_return Report(position, found.status());
@@ -111,7 +117,8 @@ class ArchiveReader::Core {
     StatusOr<DownloadedBatches> batches =
         co_await WithCatalog<DownloadedBatches>(partition, plan, deadline, attempt);
     if (batches.ok()) co_return batches;
-    // A consumer that has spent all the time in the queue, for example because of the quota, just keeps waiting.
+    // If the download for a fetch has spent the whole time in the queue, for example because of the quota,
+    // that is no error. The consumer's next fetch continues to wait.
     if (!consume && absl::IsResourceExhausted(batches.status()) && clock_.Now() >= deadline)
       co_return DownloadedBatches();
     co_return Report({partition, plan.options.offset}, batches.status());
@@ -156,8 +163,9 @@ class ArchiveReader::Core {
 
  private:
   using Position = std::pair<PartitionId, Offset>;
-  // Stands for the readers that are expected at a position. Fetches do not identify their consumer, so a read counts
-  // as sequential if it begins where another one has ended.
+  // The state of the consumers that are expected to read at one offset of a partition. It is used to detect
+  // sequential reads for the read-ahead. Fetches do not identify their consumer, so a read counts as
+  // sequential if it begins where another one has ended.
   struct Cursor {
     absl::Duration IdleFor(env::MonotonicTime now) const {
       return loading ? absl::ZeroDuration() : now - changed_at;
@@ -212,7 +220,9 @@ class ArchiveReader::Core {
     }
   }
 
-  // Makes sure that one task loads the plan's position, and sets `ready` when it ends. Returns a recent failure instead.
+  // Starts a task that downloads the batches at the plan's offset into the cache, unless such a task is
+  // running. `ready` is set when that task ends. If the download has just failed, the method returns that
+  // error instead.
   Status BeginLoad(const PartitionId& partition, const RemoteReadPlan& plan,
                    const std::shared_ptr<env::OneShot<bool>>& ready) {
     {
@@ -223,7 +233,8 @@ class ArchiveReader::Core {
       cursor->waiting.Add(ready);
       if (std::exchange(cursor->loading, true)) return OkStatus();
     }
-    // The task must not own the source, which in turn owns this object.
+    // The task gets a copy of the plan without its pointer to the remote log. That log owns this object, so
+    // the task must not keep it alive.
     env::Spawn(executor_, Load(partition, {nullptr, plan.options, plan.local_start, plan.epochs, plan.client},
                                running_.Take()));
     return OkStatus();
@@ -261,7 +272,8 @@ class ArchiveReader::Core {
         if (!found->second.loading) cursors_.erase(found);
       }
       if (located.end_offset >= access.end()) return records;
-      // The other half of the cursors is reserved for readers that wait.
+      // A cursor that only serves the read-ahead may use half of the limit. The other half is reserved for
+      // fetches that wait for a download.
       if (Cursor* next = CursorAt({access.partition, located.end_offset}, access.plan.client, /*eighths=*/4))
         next->consumed_bytes = std::max(next->consumed_bytes, earlier_bytes + located.bytes);
     }
@@ -270,8 +282,8 @@ class ArchiveReader::Core {
     return records;
   }
 
-  // Returns the cursor at `position`, or null if creating it would fill more than `eighths` of the limit or of the
-  // client's share.
+  // Returns the cursor at `position`, and creates it if necessary. Returns null if a new cursor would exceed
+  // the fraction `eighths` / 8 of the total limit on cursors, or of the limit for `client`.
   Cursor* CursorAt(const Position& position, std::string_view client, size_t eighths)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     const env::MonotonicTime now = clock_.Now();

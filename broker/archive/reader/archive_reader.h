@@ -1,4 +1,5 @@
-// Reads archived records for consumers, for searches by timestamp and for recall. A broker has one reader.
+// Reads archived records for consumers, for searches by timestamp, and for recalls, which copy remote records
+// back into the local log. A broker has one reader.
 //
 // The reader returns only batches that match their checksums, that the catalog names, and that agree with the
 // leader epochs of the replica. Otherwise, it refreshes the catalog, retries once, and then reports an error.
@@ -22,7 +23,8 @@ namespace dohle::archive {
 
 // Consecutive whole batches of one chunk.
 struct DownloadedBatches {
-  // The first batch can begin below the requested offset. It is empty if compaction has removed all of the range.
+  // The bytes of the batches. The first batch can begin below the requested offset. The string is empty if
+  // compaction has removed all records in the range.
   std::string records;
   Offset end_offset{0};  // The offset at which the next call continues. It is above the requested one.
 };

@@ -1,5 +1,6 @@
-// Finds batches and records in the chunks of one partition. The functions keep no state, and use one version of the
-// catalog. They return kNotFound if that version lacks the records or contradicts the plan's leader epochs.
+// Finds batches and records in the chunks of one partition. The functions keep no state, and each call uses
+// the one version of the catalog that it is given. They return kNotFound if that version lacks the requested
+// records, or has them from other leader epochs than the replica that made the storage::RemoteReadPlan.
 #pragma once
 
 #include <string>
@@ -29,13 +30,15 @@ struct LocatedBatches {
   std::vector<std::string_view> pieces;    // They hold consecutive whole batches.
   std::vector<DownloadCache::Part> parts;  // They own the pieces.
   uint64_t bytes = 0;
-  // The offset of the next read. It also advances without any bytes if compaction has removed the records.
+  // The offset at which the next read continues. If compaction has removed the requested records, this offset
+  // advances although `bytes` is zero.
   Offset end_offset{0};
   std::vector<storage::AbortedTransaction> aborted;
 };
 
-// Locates up to `max_bytes` of cached batches in the chunk that holds the plan's offset, and never waits. If the first
-// batch is not cached and `download_bytes` is positive, it queues a download of about that size as `missing`.
+// Finds up to `max_bytes` of cached batches from the requested offset on, within one chunk. It never waits.
+// If the first batch is not cached and `download_bytes` is positive, it queues a download of about that size,
+// and returns the pending download in LocatedBatches::missing.
 StatusOr<LocatedBatches> LocateBatches(const ChunkAccess& access, uint64_t max_bytes,
                                        uint64_t download_bytes);
 

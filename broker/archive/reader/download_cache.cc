@@ -13,11 +13,13 @@ constexpr size_t kMaxConcurrentDownloads = 32;
 constexpr size_t kMaxQueuedDownloads = 10'000;
 constexpr uint64_t kMaxDownloadBytes = 4 << 20;
 constexpr uint64_t kEntryOverheadBytes = 1024;
-// A window is split into at least so many parallel downloads, but into no more than the second number.
+// The read-ahead for one reader is split into at least kMinPartsAhead and at most kMaxPartsAhead parallel
+// downloads.
 constexpr uint64_t kMinPartsAhead = 4;
 constexpr int kMaxPartsAhead = 64;
 
-// An entry that no reader needs leaves its stage after these times.
+// If no reader asks for an entry, it leaves the stages kQueued, kExpected, kOverdue and kSpare after these
+// times.
 constexpr absl::Duration kQueuedTime = absl::Seconds(60);
 constexpr absl::Duration kExpectedTime = absl::Seconds(2);
 constexpr absl::Duration kOverdueTime = absl::Seconds(10);
@@ -94,7 +96,8 @@ DownloadCache::DownloadCache(env::Env& env, object_store::ObjectStore& store, Ca
       queue_places_(kMaxQueuedDownloads, kMaxQueuedDownloads / 8 * 7) {}
 
 DownloadCache::~DownloadCache() {
-  // A caller may hold a part for longer than the budget exists.
+  // A caller may still hold a queued entry after this destructor. Release the entries' places in the queue
+  // now, while `queue_places_` still exists.
   for (Entry* entry : stages_[kQueued]) entry->queue_place.ShrinkTo(0);
 }
 
@@ -144,7 +147,8 @@ void DownloadCache::ReadAhead(const PartitionId& partition, const ArchivedLog& l
     const Chunk* chunk = log.Find(offset);
     const auto index = chunk == nullptr ? nullptr : FindFooter(partition, *chunk, Need::kSoon, "");
     if (index == nullptr) return;
-    // A later call requests the blocks of a chunk whose footer has not arrived.
+    // If the footer has not arrived, the chunk's blocks are unknown. Count the whole chunk towards the
+    // read-ahead, and leave its blocks to a later call.
     if (!index->ready) covered_bytes += chunk->record_bytes;
     if (!index->ready || index->footer.BlockOf(offset) == index->footer.blocks.size()) {
       offset = chunk->end_offset;
@@ -220,7 +224,8 @@ env::Task<void> DownloadCache::Load(std::shared_ptr<Entry> entry, env::RunningTa
   const MutexLock lock(mutex_);
   if (entry->stage == kRemoved) co_return;
   DOHLE_CHECK(entry->stage == kLoading && !entry->ready);
-  // The blocks before a damaged one stay readable. The reader that needs the damaged one downloads it again.
+  // If the download has a damaged block, keep the intact blocks before it. A reader that needs the damaged
+  // block downloads it again.
   if (intact > 0) entry->blocks.resize(intact + 1);
   if (intact == 0) entry->failure = status;
   entry->ready = entry->failure.ok();
@@ -275,7 +280,8 @@ std::shared_ptr<DownloadCache::Entry> DownloadCache::Renew(std::shared_ptr<Entry
 std::shared_ptr<DownloadCache::Entry> DownloadCache::Enqueue(std::shared_ptr<Entry> entry, Need need,
                                                              std::string_view client) {
   std::list<Entry*>& queue = stages_[kQueued];
-  // A quarter of the cache is reserved for readers that are waiting, and read-ahead never builds a long queue.
+  // Skip a read-ahead if it would fill more than three quarters of the cache, or if the queue is already
+  // long. The last quarter is reserved for readers that are waiting.
   const uint64_t needed_bytes = used_bytes() - stage_bytes_[kSpare] + stage_bytes_[kQueued] + entry->charge();
   if (need == Need::kSoon &&
       (needed_bytes > capacity_bytes_ / 4 * 3 || queue.size() >= kMaxConcurrentDownloads))
@@ -285,7 +291,8 @@ std::shared_ptr<DownloadCache::Entry> DownloadCache::Enqueue(std::shared_ptr<Ent
   DOHLE_CHECK(!entries_.contains(entry->key));
   entries_.emplace(entry->key, entry);
   Move(*entry, kQueued);
-  // A reader needs a footer and a block at the same time, and must not queue for them alternately.
+  // A footer for a waiting reader goes to the front of the queue. The reader needs the footer and a block at
+  // the same time, and could otherwise lose one of them to eviction while it waits for the other.
   if (entry->is_footer() && need == Need::kNow) queue.splice(queue.begin(), queue, entry->place);
   changed_.Notify();
   if (!std::exchange(dispatching_, true))
@@ -347,7 +354,8 @@ bool DownloadCache::MakeRoom(const Entry& entry) {
       if (entries_.at(victim.key).use_count() == 1) Move(victim, kRemoved);
     }
   }
-  // One footer and one part with records are always allowed, because a batch can be larger than the cache.
+  // Even if the entry does not fit, the cache always admits one footer and one part with records. Otherwise a
+  // batch that is larger than the cache could never be read.
   return fits() || (entry.is_footer() ? footer_bytes_ : record_bytes_) == 0;
 }
 

@@ -1,10 +1,12 @@
 // Downloads and verifies parts of chunks, and keeps them in a bounded amount of memory. The class is thread-safe.
 //
-// A download starts only when its bytes fit into the cache. A part that a reader is expected to need cannot be
-// evicted for a short time, so that too many readers queue instead of evicting each other's parts. That protection
-// expires, and responses hold copies, so a stalled client keeps no part. Unused parts are freed within a minute.
+// A download starts only when its bytes fit into the cache. If a reader is expected to need a cached part
+// soon, that part cannot be evicted for a short time. When there are too many readers, they therefore wait in
+// the queue instead of evicting each other's parts. A stalled client cannot pin a part, because that
+// protection expires and responses hold copies of the bytes. Unused parts are freed within a minute.
 //
-// One client address may fill 7/8 of the queue, and gets only every second download while others wait.
+// For fairness, one client address may fill at most 7/8 of the download queue. While other clients are
+// waiting, it gets only every second download.
 #pragma once
 
 #include <array>
@@ -27,7 +29,8 @@
 
 namespace dohle::archive {
 
-// The signals of the callers that wait for one event. A caller may stop waiting at any time. It is not thread-safe.
+// A list of callers that wait for the same event, each with its own signal. A caller may stop waiting at any
+// time. The class is not thread-safe.
 class WaitingReaders {
  public:
   void Add(const std::shared_ptr<env::OneShot<bool>>& signal);
@@ -37,8 +40,10 @@ class WaitingReaders {
   std::vector<std::weak_ptr<env::OneShot<bool>>> signals_;
 };
 
-// The footer of a chunk, or some of its consecutive blocks. It is immutable once `ready` is true, and must not be
-// read earlier. It is not evicted while a caller holds it, so a caller must not hold it while it waits for another.
+// One entry of the cache, which holds either the footer of a chunk or some of its consecutive blocks. The
+// other fields must not be read until `ready` is true, and are immutable from then on. A part is not evicted
+// while a caller holds it. A caller must therefore release one part before it waits for another, whose
+// download may need the memory.
 struct ChunkPart {
   // Returns the batches of the block with this index in the footer, or an empty view if the part lacks the block.
   std::string_view Block(size_t index) const;
@@ -46,7 +51,9 @@ struct ChunkPart {
   std::atomic<bool> ready = false;
   ChunkFooter footer;
   size_t first_block = 0;
-  std::vector<ChunkBlock> blocks;  // They begin with the block before `first_block`. A footer has none.
+  // The footer's entries for the blocks in `bytes`, preceded by the entry before `first_block`. The list is
+  // empty if this part is a footer.
+  std::vector<ChunkBlock> blocks;
   std::string bytes;
 };
 
@@ -62,8 +69,9 @@ class DownloadCache {
   // Returns the part with the footer of `chunk`, which may not be ready. If the cache lacks it, the method queues a
   // download if `download` is true, and otherwise returns null. `client` is as in storage::RemoteReadPlan.
   Part Footer(const PartitionId& partition, const Chunk& chunk, bool download, std::string_view client);
-  // Does the same for the part with the block `index`. A download includes the following blocks up to a total of
-  // `download_bytes`, and zero means no download.
+  // Like Footer(), but returns the part that holds the block `index` of `chunk`. If the cache lacks that
+  // block, the method queues a download that also includes the following blocks, up to a total of
+  // `download_bytes`. If `download_bytes` is zero, it returns null instead.
   Part Blocks(const Chunk& chunk, const ChunkFooter& footer, size_t index, uint64_t download_bytes,
               std::string_view client);
   // Waits until `part` is ready. Returns the error of the store, kDataLoss for damage, and kDeadlineExceeded after
@@ -71,7 +79,8 @@ class DownloadCache {
   env::Task<Status> Wait(Part part, absl::Duration timeout);
   // Reports that a ready part has been read, so that it is evicted first.
   void Release(const Part& part);
-  // Protects about `window_bytes` from `offset` on and below `end`, and downloads them if memory is plentiful.
+  // Prepares for a sequential read of about `window_bytes` from `offset` on, and below `end`. It protects the
+  // cached parts in that range from eviction, and downloads the missing ones if the cache has plenty of room.
   void ReadAhead(const PartitionId& partition, const ArchivedLog& log, Offset offset, Offset end,
                  uint64_t window_bytes);
 

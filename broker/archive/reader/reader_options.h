@@ -26,7 +26,8 @@ struct ReadCounts {
 // The counters start at zero when the reader is created.
 struct ReaderStats : ReadCounts {
   std::map<TopicId, ReadCounts> topics;  // It has the topics for which a remote log is open.
-  // The last failure. It becomes OK when the same offset has been read, or after five minutes.
+  // The last failure of a read. It is reset to OK when a later read of the same offset succeeds, or after
+  // five minutes.
   Status last_error;
   uint64_t cache_bytes = 0;  // The current size of the cache, including the downloads in progress.
   metadata::RecentLatency quota_waits;

@@ -12,7 +12,9 @@
 namespace dohle::archive {
 namespace {
 
-// Compaction removes records or adds a delete horizon. A repair writes empty batches and markers.
+// Returns true if the batch is still as its producer wrote it, so that all replicas have the same bytes.
+// Compaction removes records or adds a delete horizon, and a repair writes empty batches and markers, so such
+// batches are excluded.
 bool IsAsProduced(const storage::BatchHeader& header) {
   return !header.control() && !header.has_delete_horizon() &&
          header.record_count == int64_t{header.last_offset_delta} + 1;
@@ -43,7 +45,8 @@ struct PieceComparer {
       piece.remove_prefix(skipped + part.size());
       if (header_bytes.size() < storage::kBatchHeaderBytes) return batches;
       const storage::BatchHeader header = storage::DecodeBatchHeader(header_bytes.data());
-      // An implausible header ends the comparison, and the download is going to fail its checksum.
+      // After an implausible header, skip the rest of the download. The caller notices the damage when it
+      // verifies the checksum.
       payload_left =
           header.plausible() ? static_cast<uint64_t>(header.size()) - storage::kBatchHeaderBytes : UINT64_MAX;
       if (header.plausible() && IsAsProduced(header) && header.base_offset < result.end)
@@ -73,7 +76,9 @@ struct PieceComparer {
         const bool same = overlap && theirs->base_offset == ours.base_offset &&
                           theirs->crc == kafka::RecordBatchView(batch).crc();
         result.matched = result.matched || same;
-        // No checksum covers a base offset, so damage can move a batch into a gap that compaction has left.
+        // A difference counts only if neither batch follows a gap in the offsets. The checksum of a batch
+        // does not cover its base offset, so a damaged base offset could have moved the batch into a gap that
+        // compaction has left.
         if (overlap && !same && !theirs->follows_gap && ours.base_offset <= next) {
           result.differs_at = std::max({theirs->base_offset, ours.base_offset, segment.base_offset});
           stopped = true;
@@ -103,7 +108,7 @@ struct PieceComparer {
   uint64_t payload_left = 0;      // The number of bytes before the next header.
 };
 
-// A search gives up after this many downloads that show neither an equal nor a different batch.
+// A search gives up after this many downloads in which it has found no batch that it could compare.
 constexpr int kMaxBlindComparisons = 8;
 constexpr size_t kMaxComparedSegments = 4;
 
@@ -112,7 +117,8 @@ LeaderEpoch LastEpochBetween(std::span<const storage::EpochStart> epochs, Offset
   return between.empty() ? kNoLeaderEpoch : between.back().epoch;
 }
 
-// Returns the end of the offsets whose records should be equal in both copies, according to the leader epochs.
+// Returns the offset below which `log` and the uploaded `copy` should have the same records, according to
+// their leader epochs.
 Offset EndOfPresumedHistory(const replica::ObservedLog& log, const storage::ArchivedRange& copy) {
   if (LastEpochBetween(copy.epochs, copy.start_offset, copy.end_offset) ==
       LastEpochBetween(log.epochs, log.log_start, log.log_end))
@@ -120,8 +126,9 @@ Offset EndOfPresumedHistory(const replica::ObservedLog& log, const storage::Arch
   return storage::AgreedEnd(copy, log.epochs, log.log_start, log.log_end);
 }
 
-// Exports the last few segments that overlap [from, end), which may include the active one. The result is not cut at
-// `end`, because a batch that spans that offset is evidence too.
+// Opens the last few local segments that overlap [from, end), which may include the active segment. The
+// returned ranges extend to the end of their segments, because a batch that spans the offset `end` must be
+// compared too.
 StatusOr<std::vector<storage::SegmentExport>> ExportLastBatches(storage::Log& log, Offset from, Offset end) {
   std::vector<storage::SegmentExport> exports;
   const storage::SegmentList& segments = log.segments();
@@ -140,7 +147,8 @@ StatusOr<std::vector<storage::SegmentExport>> ExportLastBatches(storage::Log& lo
     const StatusOr<uint64_t> position = segment.EndOfBatchesBelow(part.base_offset, /*may_block=*/true);
     const StatusOr<std::shared_ptr<env::File>> file = segment.FileToRead();
     const Status opened = position.ok() ? file.status() : position.status();
-    // A damaged segment provides no evidence. Its repair may need the very copy that is being compared.
+    // Skip a damaged segment instead of failing. Its repair may need the uploaded copy, which must not be
+    // blocked by a failed comparison.
     if (absl::IsDataLoss(opened) || absl::IsNotFound(opened)) continue;
     if (!opened.ok()) return opened;
     if (*position >= segment.size()) continue;
@@ -154,7 +162,9 @@ StatusOr<std::vector<storage::SegmentExport>> ExportLastBatches(storage::Log& lo
 
 // One call of FindReusedObjects().
 struct ReuseSearch {
-  // Compares one copy piece by piece from its end, until it finds an equal batch and no different one.
+  // Compares the log with the chunks if `in_chunks` is true, and otherwise with the backup. It downloads one
+  // block or extent at a time, starting at the end, until one has an equal batch and no different batch.
+  // Returns the offset from which the records differ, if they do.
   env::Task<StatusOr<std::optional<Offset>>> Search(bool in_chunks) {
     storage::ArchivedRange copy{backup.start_offset, backup.end_offset, backup.epochs};
     if (in_chunks) copy = {archived.start_offset, archived.end_offset(), archived.epochs};
@@ -169,7 +179,8 @@ struct ReuseSearch {
       if (!comparer.error.ok()) co_return Status(StatusCode::kInternal, comparer.error.message());
       DOHLE_CHECK(piece_start < end);
       if (compared.ok() && comparer.result.differs_at) {
-        // A node starts a new epoch after a rollback, so the histories part at the start of an epoch.
+        // A node starts a new leader epoch after a rollback. The two histories therefore diverge at the start
+        // of the epoch that contains the differing batch.
         const auto epochs =
             storage::EpochsBetween(log.epochs, start, std::min(*comparer.result.differs_at + 1, end));
         reused = end = epochs.empty() ? start : epochs.back().start_offset;
@@ -194,7 +205,9 @@ struct ReuseSearch {
     co_return comparer.error.ok() ? OkStatus() : Status(StatusCode::kInternal, comparer.error.message());
   }
 
-  // These two methods compare the piece that holds the last offset of `comparer`, and set `piece_start`.
+  // These two methods download the backup's extent, or the chunk's block, that holds the last offset below
+  // `comparer.result.end`, and compare it with the log. They set `piece_start` to the first offset of that
+  // extent or block.
   env::Task<Status> CompareExtent(PieceComparer& comparer) {
     const Offset last = comparer.result.end - 1;
     const auto extent = std::ranges::upper_bound(backup.extents, last, {}, &Extent::end_offset);
@@ -278,7 +291,7 @@ env::Task<StatusOr<ChunkComparison>> CompareWithReplica(WorkerContext& context, 
     if (from >= std::min(segment.end_offset, end)) continue;
     StatusOr<storage::SegmentExport> exported =
         co_await replica::ExportSegment(partition, kNoLeaderEpoch, from, /*only_stable=*/false);
-    // The chunk is the repair for a segment with known damage.
+    // Leave a segment with known damage out of the comparison. The chunk is the intact copy that replaces it.
     if (absl::IsDataLoss(exported.status())) continue;
     if (!exported.ok()) co_return Status(StatusCode::kInternal, exported.status().message());
     segments.push_back(*std::move(exported));
@@ -291,7 +304,8 @@ env::Task<StatusOr<ChunkComparison>> CompareWithReplica(WorkerContext& context, 
   const ObjectVerdict verdict =
       co_await context.checks.Run(CheckObject(context.store, object, /*full=*/true, &visit));
   if (verdict.unusable()) context.catalog.Suspect(object.id());
-  // A difference counts only now that the checksum has confirmed the compared bytes.
+  // Return the comparison only if the whole chunk has matched its checksums. Otherwise a difference could
+  // come from a damaged download.
   if (!verdict.status.ok()) co_return verdict.status;
   if (!comparer.error.ok()) co_return Status(StatusCode::kInternal, comparer.error.message());
   co_return comparer.result;

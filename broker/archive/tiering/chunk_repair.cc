@@ -103,7 +103,8 @@ env::Task<Status> ChunkRepair::Replace() {
                          .append = transfer_.chunk,
                          .replaces = transfer_.replaces};
   status = co_await context_.catalog.Commit(change);
-  // The controller never accepts this object, for example because an earlier controller may have collected it.
+  // After these errors the controller will never accept this object, for example because an earlier
+  // controller may have deleted it as garbage. The next attempt must upload a new object.
   if (absl::IsAborted(status) ||
       (absl::IsUnauthenticated(status) && context_.probe.AcceptedSince(created_at_))) {
     transfer_.chunk.reset();

@@ -1,5 +1,6 @@
-// Uploads the local records of a chunk again once the catalog calls that chunk unusable. The leader does so at once. A
-// follower waits for a moment, and then does it itself, because the leader may have dropped its copy.
+// When the controller has found a chunk to be missing or damaged, a replica that still has the records
+// locally uploads them again. The leader does so at once. A follower first gives the leader some time, and
+// then uploads the records itself, because the leader may have dropped its local copy.
 #pragma once
 
 #include <functional>
@@ -18,12 +19,14 @@ struct WorkerContext;
 // keep its segments from that chunk on. The function is pure.
 const Chunk* FirstUnusableChunk(const Catalog& catalog, const ArchivedLog& archived, Offset local_start);
 
-// Returns the size of the unusable chunks of `archived` except for the first chunk, whose size retention ignores. The
-// function is pure.
+// Returns the total size of the missing or damaged chunks of `archived`, which must not count towards
+// retention.bytes. The first chunk is left out, because retention never counts the oldest chunk when it
+// decides whether to remove it. The function is pure.
 int64_t UnusableBytes(const Catalog& catalog, const ArchivedLog& archived);
 
-// Returns the upload that replaces the records of `unusable` in their last local segment, or nothing if the replica
-// cannot prove that it has the same records. The function is pure.
+// Plans the next upload that repairs the chunk `unusable`. The chunk can span several local segments, so the
+// upload covers only its records in the last of those segments. Returns nothing if the replica cannot prove
+// that it has the same records as the chunk. The function is pure.
 std::optional<Transfer> PlanReplacement(const replica::ObservedLog& log, const ArchivedLog& archived,
                                         const Chunk& unusable);
 
@@ -50,8 +53,8 @@ class ChunkRepair : public std::enable_shared_from_this<ChunkRepair> {
   const std::function<void()> on_idle_;
   const std::atomic<bool> urgent_{true};
   bool running_ = false;
-  bool has_waited_ = false;  // True once a follower has left the leader its time.
-  Transfer transfer_;        // A retry keeps it, and therefore uses the same object.
+  bool has_waited_ = false;  // True once this follower has waited for the leader to make the repair.
+  Transfer transfer_;        // The current upload. A retry keeps it, and therefore uses the same object key.
   int failures_ = 0;
   int refusals_ = 0;
   env::MonotonicTime created_at_;  // The time at which the object of `transfer_` was first stored.

@@ -31,7 +31,8 @@ void DropGuard::Advance(const replica::ObservedLog& log, std::shared_ptr<const A
     const Chunk* chunk = archived->Find(offset);
     if (log.leader_epoch == leader_epoch_ && offset >= log.local_start && chunk != nullptr &&
         chunk->nonce == difference_->chunk_nonce) {
-      // A node starts a new epoch after a rollback, so the histories part at the start of an epoch.
+      // A node starts a new leader epoch after a rollback. The two histories therefore diverge at the start
+      // of the epoch that contains the differing batch.
       const auto epochs = storage::EpochsBetween(log.epochs, log.local_start, offset + 1);
       reused_from_ = epochs.empty() ? log.local_start : epochs.back().start_offset;
       if (log.leader) return;
@@ -47,7 +48,8 @@ void DropGuard::Advance(const replica::ObservedLog& log, std::shared_ptr<const A
     problem_.reset();
   }
   const Offset wanted(permit_->wanted.load());
-  // The replica repeats its demand when the agreed end changes, and with each check of the retention.
+  // Discard a request to drop segments that is already met or cannot be met now. The replica asks again when
+  // the range of its archived records changes, and with each retention check.
   if (wanted <= log.local_start || wanted > log.agreed_end || log.config->dohle_remote_log_recall ||
       archived->Find(log.local_start) == nullptr || wanted > archived->end_offset())
     return Settle(wanted);
@@ -112,8 +114,8 @@ env::Task<Status> DropGuard::VerifyAndDrop(const Chunk& chunk, Offset wanted) {
                                                            context_.env.clock.WallTimeMs());
   permit_->verified = 0;
   if (dropped.ok()) co_return dropped;
-  failures_ =
-      kFailedVerificationsOfProblem;  // Each further attempt repeats the download, so it must be rare.
+  // Use a long backoff at once, because each further attempt downloads the whole chunk again.
+  failures_ = kFailedVerificationsOfProblem;
   co_return Status(StatusCode::kInternal, dropped.message());
 }
 

@@ -3,7 +3,8 @@
 //
 // The chunks must also have the same records as the segment (see chunk_comparison.h).
 //
-// Each replica verifies for itself, because none knows whether it has the last copy. Not even a full disk is an exception.
+// Each replica verifies the chunks for itself, because no replica knows whether it has the last local copy.
+// The verification is required even if the disk is full.
 #pragma once
 
 #include <atomic>
@@ -22,11 +23,15 @@ struct WorkerContext;
 
 // The state that a DropGuard shares with the log, which reads it on any thread.
 struct DropPermit {
-  // Implements storage::UploadListener::ConfirmDrop(), and records an unmet demand. The calls must not overlap.
+  // Implements storage::UploadListener::ConfirmDrop(). Returns the offset, at most `end`, below which the log
+  // may drop segments now. If that is less than `end`, it raises `wanted`, so that the guard verifies the
+  // rest. The calls must not overlap.
   Offset Confirm(Offset end);
 
-  std::atomic<int64_t> wanted{0};    // The replica wants to drop the segments below this offset.
-  std::atomic<int64_t> verified{0};  // It is positive only while the guard itself drops segments.
+  std::atomic<int64_t> wanted{0};  // The replica wants to drop the segments below this offset.
+  // The offset below which the chunks have just been verified. It is zero except while the guard is dropping
+  // segments.
+  std::atomic<int64_t> verified{0};
 };
 
 // The object must be owned by a shared_ptr, and be used on the first executor.
@@ -43,10 +48,12 @@ class DropGuard : public std::enable_shared_from_this<DropGuard> {
   // Starts to verify the chunks of the segments that the replica wants to drop, and then drops those segments. It
   // does nothing while an earlier attempt is in progress. `log.agreed_end` must stem from `archived`.
   void Advance(const replica::ObservedLog& log, std::shared_ptr<const ArchivedLog> archived);
-  // Returns the offset from which the archive has other records than the replica, according to the last Advance(). The
-  // guard drops nothing until the archive or the leader epoch changes.
+  // If a verification has found that the archive holds other records than this replica, despite equal leader
+  // epochs, this returns the offset from which they differ. Advance() updates the result. The guard then
+  // drops no segments until the differing chunk is replaced or the leader epoch changes.
   std::optional<Offset> reused_from() const { return reused_from_; }
-  // It is set once the failures have persisted, or if the records differ.
+  // Returns the problem to report if the verification keeps failing, or if a follower's records differ from
+  // the archive.
   const std::optional<TieringProblem>& problem() const { return problem_; }
 
  private:
@@ -58,7 +65,8 @@ class DropGuard : public std::enable_shared_from_this<DropGuard> {
   env::Task<void> Run(std::shared_ptr<const ArchivedLog> archived, Offset from, Offset wanted,
                       std::shared_ptr<DropGuard> self, env::RunningTasks::Hold);
   env::Task<Status> VerifyAndDrop(const Chunk& chunk, Offset wanted);
-  // Forgets the demand `wanted`, unless the replica has raised it, and the failures.
+  // Clears the replica's request to drop the segments below `wanted`, unless the replica has asked for a
+  // higher offset meanwhile. It also resets the count of failures.
   void Settle(Offset wanted);
 
   WorkerContext& context_;

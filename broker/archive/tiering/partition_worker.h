@@ -1,6 +1,8 @@
-// Performs the steps that planner.h chooses for one replica. A pass observes the replica, plans and acts, until nothing
-// is left to do. An upload or a recall runs beside the passes, so that retention and the metrics never wait for it.
-// worker_state.h decides when these things happen.
+// Does the work of tiered storage for one replica. The work is organized in passes. A pass repeatedly reads
+// the state of the replica, asks planner.h for the next step, and performs that step, until nothing is left
+// to do. An upload, or a recall (a download of remote records back into the local log), runs as a separate
+// task, so that retention and the metrics never wait for it. worker_state.h decides when passes and transfers
+// start.
 //
 // All calls must be made on the first executor of the environment. The worker must be owned by a shared_ptr.
 #pragma once
@@ -30,7 +32,8 @@ struct WorkerContext {
   Transfers transfers{options, env, catalog, store, reader};
   TieringMetrics metrics{options};
   TransferSlots checks{8};  // It limits the verifications of chunks.
-  // It asks the owner to poll the workers. The logs keep it alive.
+  // Wakes the loop in Tiering that polls the workers. It is a shared_ptr because the logs' listeners keep it
+  // alive.
   const std::shared_ptr<env::AutoResetEvent> wake = std::make_shared<env::AutoResetEvent>();
   bool accepts_uploads = false;                       // The owner copies this from the health of the journal.
   std::shared_ptr<env::StopSignal> checkpoint_ended;  // It is null unless a worker is writing checkpoints.
@@ -46,8 +49,10 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
 
   const std::shared_ptr<replica::Partition>& partition() const { return partition_; }
 
-  // Reports the leader epoch in metadata that the replica has applied completely. The worker acts only in that epoch,
-  // because a replica becomes the leader before it gets the settings of the same update.
+  // Tells the worker the partition's leader epoch, once the replica has applied the whole metadata update
+  // that contains it. The worker acts only while the replica has this epoch. Otherwise it could act with
+  // outdated topic settings, because a replica becomes the leader before it gets the settings from the same
+  // update.
   void OnMetadata(LeaderEpoch leader_epoch);
   // Reports that the broker's copy of the catalog has changed.
   void OnCatalog(const Catalog& catalog);
@@ -65,7 +70,9 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
   env::Task<StatusOr<StepResult>> Step();
   // Observes the replica, and attaches the reader if it is tiered.
   env::Task<StatusOr<replica::ObservedLog>> Observe();
-  // Makes the replica and the catalog know each other. `unusable` is the result of FirstUnusableChunk().
+  // Prepares a plan. It refreshes the catalog if necessary, and reports to the replica which of its records
+  // are archived. `unusable` is the result of FirstUnusableChunk(), and `in_doubt` is true if the bucket may
+  // have lost its objects.
   env::Task<StatusOr<StepResult>> Synchronize(const replica::ObservedLog& log, const ArchivedLog& archived,
                                               const Chunk* unusable, bool in_doubt);
   // Returns the next step, and reports its problems. `catalog` may be null.
@@ -76,7 +83,8 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
   env::Task<StatusOr<StepResult>> ContinueTransfer(TieringStep step, const replica::ObservedLog& log,
                                                    LogChange change);
   env::Task<void> RunTransfer(std::shared_ptr<PartitionWorker> self, env::RunningTasks::Hold);
-  // Succeeds if an upload in `leader_epoch` may extend the archive, because that has the leader's history.
+  // Before the first upload in `leader_epoch`, this compares the newest chunks with the leader's log. Returns
+  // kAborted if they hold different records, in which case the upload must not extend the archive.
   env::Task<Status> CompareArchive(LeaderEpoch leader_epoch);
   // Logs the last of `failures` if they have persisted.
   void LogFailures(const WorkerFailures& failures) const;
@@ -92,8 +100,11 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
 
   PassState passes_{context_.options};
   TransferState transfers_;
-  std::optional<Offset> reused_from_;  // Synchronize() sets it for the plan of the same step.
-  // The result of CompareArchive(), the leader epoch of that call, and the sequence of its catalog.
+  // The offset from which the archive has other records than the replica despite equal leader epochs, if any.
+  // Synchronize() sets it, and Plan() uses it in the same step.
+  std::optional<Offset> reused_from_;
+  // The result of the last CompareArchive(), the leader epoch for which it was called, and the sequence of
+  // the catalog that it has compared.
   ReusedObjects compared_;
   LeaderEpoch compared_epoch_ = kNoLeaderEpoch;
   int64_t compared_sequence_ = -1;

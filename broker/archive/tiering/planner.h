@@ -14,17 +14,21 @@ namespace dohle::archive {
 struct TieringStep {
   enum class Action : uint8_t {
     kNone,
-    kTruncateArchive,  // Set the archived records from `offset` on aside, because they may be the only copy.
+    // Remove the archived records from `offset` on, but keep their objects, which may be the only copy.
+    kTruncateArchive,
     kClearArchive,     // Remove all chunks, even those set aside, because the topic is no longer tiered.
     kForgetRemote,     // Make this replica start at `offset`, because the archive has been cleared.
-    kReleaseSetAside,  // Remove the chunks that were set aside and have expired.
+    kReleaseSetAside,  // Remove the expired chunks among those that an earlier truncation has kept.
     kTrimArchive,      // Remove the archived records below `offset`.
     kRaiseLogStart,    // Raise the log start offset to `offset`.
     kUpload,           // Append the local records in [offset, end) to the archive.
-    kFill,    // Append empty batches for [offset, end), whose records a leader has removed deliberately.
-    kRecall,  // Prepend the archived records in [offset, end) to the local log.
+    // Append empty batches for [offset, end) to the archive, because a leader has deliberately removed those
+    // records.
+    kFill,
+    kRecall,         // Prepend the archived records in [offset, end) to the local log.
     kReportMissing,  // Change nothing, because neither the archive nor the log has the records in [offset, end).
-    kReportConflict,  // Change nothing, because the archive differs from a damaged replica from `offset` on.
+    // Only report a problem. The replica has lost files, and the archive differs from it from `offset` on.
+    kReportConflict,
   };
 
   Action action = Action::kNone;
@@ -37,20 +41,26 @@ struct TieringStep {
 struct PlanOptions {
   int64_t now_ms = 0;          // The time on the wall clock.
   bool retention_due = false;  // If it is false, the plan omits the removals that can wait.
-  // A log start offset that the followers have had time to adopt. Retention trims the archive only this far, so that
-  // the next leader finds the records that it expects.
+  // The log start offset as of the previous retention check, which the followers have had time to adopt.
+  // Retention trims the archive only up to this offset. Otherwise a follower that becomes the leader could
+  // have a lower log start offset, and would find records missing.
   Offset settled_start{0};
-  // The start of the partition's backup, which follows the log start offset in each round. A point that was
-  // sampled before a deletion still needs the chunks above it.
+  // The start offset of the partition's backup. Retention does not trim the archive beyond this offset. The
+  // backup follows the log start offset only with the next backup round, and a restore point that was sampled
+  // before a deletion still needs the deleted records.
   Offset backup_start{INT64_MAX};
-  // The size of the chunks that are unusable. A partial replacement would make their records count twice.
+  // The size of the missing or damaged chunks, which does not count towards retention.bytes. While such a
+  // chunk has been replaced only in part, the replaced records would otherwise count twice.
   int64_t unusable_bytes = 0;
-  bool set_aside_may_expire = true;   // It is false until the loss of those chunks is acknowledged.
+  // False while the chunks in ArchivedLog::set_aside must be kept, because their loss is not acknowledged
+  // yet.
+  bool set_aside_may_expire = true;
   std::optional<Offset> reused_from;  // The result of replica::FindReusedOffset().
 };
 
-// Returns the next step. `archived` is a default value if the catalog lacks the partition. It must come from a catalog
-// that was refreshed after the leader epoch and the settings of `log` began.
+// Returns the next step for the replica whose state is `log`. If the catalog lacks the partition, `archived`
+// must be an empty ArchivedLog. The catalog must have been refreshed after the last change of the replica's
+// leader epoch or topic settings.
 TieringStep PlanTiering(const replica::ObservedLog& log, const ArchivedLog& archived,
                         const PlanOptions& options);
 
@@ -64,8 +74,10 @@ inline bool HasObjects(const ArchivedLog& archived) {
 
 // Describes `archived` for replica::RecordArchivedRange().
 storage::ArchivedRange RangeOf(const ArchivedLog& archived);
-// Describes it for replica::FindReusedOffset(). The timestamp also covers the times of the uploads, because a chunk can
-// lack records of the same history that another replica still has, for example after a compaction.
+// Like RangeOf(), but for replica::FindReusedOffset(), which suspects a rollback if a local record is newer
+// than the whole archive. The maximum timestamp therefore also includes the upload times of the chunks. The
+// timestamps of their records alone could cause a false alarm, because a chunk can lack records that another
+// replica still has, for example after a compaction.
 storage::ArchivedRange RangeWithUploadTimes(const ArchivedLog& archived);
 
 // The sizes of one replica, for metrics.
@@ -82,8 +94,8 @@ struct TieredSizes {
 
 TieredSizes MeasureSizes(const replica::ObservedLog& log, const ArchivedLog& archived);
 
-// Returns how close the oldest chunk is to its removal by retention. If the archive lacks the first record of the log,
-// only `limit_seconds` can be set.
+// Returns how close the oldest chunk is to being removed by retention. If the record at the log start offset
+// is not in the archive, the result has at most the field `limit_seconds`.
 storage::RetentionHeadroom MeasureRemoteHeadroom(const replica::ObservedLog& log,
                                                  const ArchivedLog& archived);
 

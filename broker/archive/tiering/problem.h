@@ -35,7 +35,8 @@ struct TieringProblem {
 // `health` must not be OK.
 TieringProblem JournalProblem(const ArchiveHealth& health, const TieringOptions& options);
 
-// Describes an error of the ObjectStore or of the reader. `action` precedes the URL, as "upload to" does.
+// Returns the problem to report for an error of the ObjectStore or of the ArchiveReader. The message begins
+// with "The broker cannot ACTION URL", so `action` is a phrase such as "upload to".
 TieringProblem StoreProblem(StatusCode code, std::string_view action, const TieringOptions& options);
 
 }  // namespace dohle::archive

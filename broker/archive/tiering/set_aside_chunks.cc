@@ -11,7 +11,8 @@ SetAsideReview ReviewSetAside(const PartitionId& partition, const std::string& t
                               int64_t now_ms) {
   SetAsideReview review;
   for (const Chunk& chunk : archived.set_aside) {
-    // The time distinguishes the chunks that were uploaded at the same offsets after an earlier truncation.
+    // A loss covers a chunk only if the chunk was uploaded before the loss was recorded. After a truncation,
+    // new chunks are uploaded at the same offsets, and a second truncation of those is another loss.
     const auto covers = [&](const kafka::Loss& loss) {
       return loss.cause == kafka::LossCause::kArchiveTruncated &&
              loss.first_offset < chunk.end_offset.value() && chunk.end_offset.value() <= loss.end_offset &&
@@ -22,7 +23,8 @@ SetAsideReview ReviewSetAside(const PartitionId& partition, const std::string& t
     if (std::ranges::any_of(stored, covers)) continue;
     review.acknowledged = false;
     if (!review.unreported) {
-      // The archive still serves the beginning of a chunk that the truncation has only shortened.
+      // If the truncation has only shortened this chunk, its first records are still readable, and the loss
+      // begins after them.
       const Chunk* kept = archived.Find(chunk.base_offset);
       const bool shortened =
           kept != nullptr && kept->nonce == chunk.nonce && kept->end_offset < chunk.end_offset;

@@ -1,5 +1,7 @@
-// Relates the chunks that a truncation of the archive has set aside to the losses in the metadata (see
-// lib/kafka/loss.h). The catalog keeps those chunks, so any later leader can report them. The function is pure.
+// When a leader truncates the archive, the catalog keeps the removed chunks in ArchivedLog::set_aside. Their
+// records must be reported as a loss in the metadata (see lib/kafka/loss.h), and the chunks must not expire
+// until that loss is acknowledged. This function compares the chunks with the stored losses, so that any
+// later leader can report a loss that is still missing. The function is pure.
 #pragma once
 
 #include <optional>

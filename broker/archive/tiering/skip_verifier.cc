@@ -10,7 +10,8 @@ namespace dohle::archive {
 namespace {
 
 constexpr absl::Duration kSkipPollInterval = absl::Milliseconds(100);
-// The followers of one move ask at slightly different times.
+// A result is kept for this long after the last request, because the new followers of one reassignment ask at
+// slightly different times.
 constexpr absl::Duration kSkipResultLifetime = absl::Seconds(6);
 
 }  // namespace

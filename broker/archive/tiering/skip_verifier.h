@@ -1,5 +1,6 @@
-// Verifies the chunks that new followers want to skip (KIP-1023). Such a follower may replace every replica that has
-// those records on its disk, and the old brokers may be removed soon afterwards.
+// A new follower of a tiered partition can skip the records that are already in the archive (KIP-1023). The
+// leader first verifies the chunks with those records. This is necessary because the new followers may
+// replace every replica that has the records on its disk, and the old brokers may be removed soon afterwards.
 #pragma once
 
 #include <atomic>

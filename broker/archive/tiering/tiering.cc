@@ -8,9 +8,11 @@
 namespace dohle::archive {
 namespace {
 
-// Nothing announces that a closed segment has become stable or that the catalog has changed, so both are polled.
+// The workers are polled at this interval, because they get no notification when the last stable offset
+// passes a closed segment, or when the catalog changes.
 constexpr absl::Duration kWorkerPollInterval = absl::Milliseconds(500);
-// This pause for each worker bounds the CPU time of the polls, however often they are requested.
+// After polling all workers, the loop sleeps for this time multiplied by their number. That limits its CPU
+// usage, however often it is woken.
 constexpr absl::Duration kPausePerWorker = absl::Microseconds(20);
 
 }  // namespace

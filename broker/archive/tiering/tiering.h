@@ -33,15 +33,18 @@ class Tiering : public metadata::MetadataPublisher {
   env::Task<void> Stop();
 
   std::string_view name() const override { return "tiering"; }
-  // Wakes the work for the changed partitions, which first connects them to the reader. It does not wait.
+  // Wakes the background work, so that it applies the new metadata. That work also connects newly tiered
+  // partitions to the ArchiveReader. The method does not wait for it.
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
 
-  // Charges another upload to the copy quota, and waits until the quota allows it. Returns false after Stop().
-  // It must be called on the first executor.
+  // Charges `bytes` to the copy quota of tiered storage, for an upload that another component makes, such as
+  // the backup. Waits until the quota allows the upload, and returns false after Stop(). It must be called on
+  // the first executor.
   env::Task<bool> ConsumeCopyQuota(uint64_t bytes);
 
   const TieringOptions& options() const;
-  // Adds the reason why a leader is waiting for the bucket to the metrics, or removes it.
+  // Sets the problem that the metrics show while an uncleanly elected leader waits for records from the
+  // bucket. An empty `problem` clears it.
   void SetRefillProblem(std::optional<TieringProblem> problem);
 
   // Writes the metrics of tiered storage. It may be called on any thread.

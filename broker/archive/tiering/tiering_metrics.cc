@@ -13,7 +13,8 @@ using metrics::Exposition;
 using server::BeginFamily;
 using Reports = std::vector<std::shared_ptr<const PartitionReport>>;
 
-// The health is unknown during every start and every election of a controller, which is not a problem.
+// The archive's health is unknown during every start of the broker and every election of a controller. That
+// is reported as a problem only after this time.
 constexpr absl::Duration kUnknownHealthGrace = absl::Seconds(30);
 
 // The values of one topic, or the totals of the broker if the name is empty.
@@ -164,7 +165,8 @@ void TieringMetrics::Write(const CatalogClient& catalog, const ReaderStats& read
       rows.back().reports.push_back(report);
     }
   }
-  // It comes first, because it adds the unavailable partitions to the message of its cause.
+  // Only the first problem of each kind is exported. The problem of a leader that waits for the bucket comes
+  // first, because its message names the unavailable partition in addition to the cause.
   std::vector<TieringProblem> problems;
   if (refill_problem_) problems.push_back(*refill_problem_);
   lock.Unlock();

@@ -41,7 +41,8 @@ class TieringMetrics {
   // `options` must outlive this object.
   explicit TieringMetrics(const TieringOptions& options) : options_(options) {}
 
-  // Replaces or removes the report of a partition. A topic has series as long as one of its partitions has a report.
+  // These methods replace or remove the report of a partition. The metrics of a topic are exported for as
+  // long as at least one of its partitions has a report.
   void Set(const PartitionId& id, PartitionReport report);
   void Remove(const PartitionId& id);
   // See Tiering::SetRefillProblem().

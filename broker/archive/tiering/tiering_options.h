@@ -19,11 +19,13 @@ struct TieringOptions {
   absl::Duration retention_interval = absl::Seconds(30);  // remote.log.manager.task.interval.ms
   // Returns remote.log.manager.copy.max.bytes.per.second (KIP-956). Null means no limit.
   std::function<double()> copy_rate;
-  bool backup_enabled = false;  // If it is true, a chunk is trimmed only after the backup has released it.
+  // If true, retention removes a chunk only after the partition's backup has stopped relying on it.
+  bool backup_enabled = false;
   // Makes the log start offsets of all replicas durable, and returns whether it has succeeded. It may be null.
   std::function<env::Task<bool>()> write_checkpoints;
-  // The first function returns the losses of a partition. Chunks that are set aside are reported with the second one,
-  // and do not expire until their loss is acknowledged. Either both are null or neither is.
+  // When a truncation removes chunks from the archive, the leader reports their records with `report_loss`.
+  // The objects are kept until that loss is acknowledged. `stored_losses` returns the losses that the
+  // metadata has for a partition. Either both functions are null or neither is.
   std::function<std::vector<kafka::Loss>(const TopicId&, PartitionIndex)> stored_losses;
   kafka::LossSink report_loss;
 };

@@ -7,8 +7,8 @@
 namespace dohle::archive {
 namespace {
 
-// A failed upload keeps its slot for this time. Otherwise, thousands of partitions would read their segments again and
-// again while the store refuses them.
+// After a failure, an upload waits for this backoff before it releases its transfer slot. While the store
+// refuses all uploads, thousands of partitions would otherwise read their segments again and again.
 constexpr Backoff kSlotBackoff{absl::Milliseconds(10), absl::Seconds(2)};
 
 PartitionId IdOf(const replica::Partition& partition) {
@@ -120,7 +120,8 @@ env::Task<Status> Transfers::Recall(replica::Partition& partition, const Transfe
   if (const Chunk* previous = archived->Find(next - 1); previous != nullptr && previous != chunk) {
     footer = co_await reader_.DownloadFooter(id, *previous);
     if (!footer.ok()) co_return footer.status();
-    // The snapshot of a truncated chunk describes records that no longer exist.
+    // Use the producer snapshot of the previous chunk only if that object ends exactly where the recalled
+    // records begin. If the chunk was truncated, its snapshot includes records that no longer exist.
     if (footer->end_offset == next) recalled.producer_snapshot = std::move(footer->producer_snapshot);
   }
   const Status prepended =

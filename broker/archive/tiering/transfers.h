@@ -18,11 +18,12 @@ struct Transfer {
   TieringStep step;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   std::vector<storage::EpochStart> epochs;  // The leader epochs of the replica.
-  // An upload sets this before it sends the object. A retry uses the same key, because a request that has failed may
-  // nevertheless have created the object.
+  // The catalog entry of the uploaded object. An upload sets it before sending the object. A retry reuses it
+  // and thus the same key, because a request that has failed may nevertheless have created the object.
   std::optional<Chunk> chunk;
-  // If it is set, the upload replaces the chunk with this nonce. Its records must be stable, and may end within their
-  // segment. The replica need not lead.
+  // This is set if the upload repairs a missing or damaged chunk, and holds the nonce of that chunk. Such an
+  // upload may run on a follower, and its range may end in the middle of a segment. The range must be below
+  // the last stable offset.
   std::optional<uint64_t> replaces;
 };
 
@@ -33,8 +34,9 @@ class Transfers {
             object_store::ObjectStore& store, ArchiveReader& reader)
       : env_(env), catalog_(catalog), store_(store), reader_(reader), quota_(env.clock, options.copy_rate) {}
 
-  // Waits for its turn, which comes sooner while `urgent` is set, and performs `transfer`. The arguments must outlive
-  // the task, and the catalog must be known. The errors are those of ObjectStore, and the following ones:
+  // Waits for a free transfer slot, and then performs `transfer`. While `urgent` is true, the call gets a
+  // slot before the others. The arguments must outlive the task, and the broker must already have received
+  // the catalog. The errors are those of ObjectStore, and the following ones:
   //   kAborted            The replica or the archive has changed, so that the step no longer applies.
   //   kResourceExhausted  The disk is too full for a recall.
   //   kInternal           The local log has failed. If it is damaged, its repair has been requested.
@@ -58,7 +60,9 @@ class Transfers {
   object_store::ObjectStore& store_;
   ArchiveReader& reader_;
   TransferSlots uploads_{8};
-  // Each of these occupies an I/O thread, which producers need too. With two, one slow file does not stop the rest.
+  // Limits how many segments are read and verified at the same time before their upload. Each verification
+  // occupies an I/O thread, which producers need too. There are two slots, so that one slow file does not
+  // block all uploads.
   TransferSlots verifications_{2};
   TransferSlots recalls_{2};
   TransferSlots quota_users_{1};

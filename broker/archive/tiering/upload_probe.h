@@ -1,6 +1,7 @@
-// Finds out whether the controller accepts this broker's uploads, with an object of a few bytes. A broker with another
-// key or bucket is refused until an administrator corrects it. Each further upload of records would leave an orphan,
-// which stays as long as the restore points of its time.
+// Tests whether the controller accepts this broker's uploads, by uploading an object of a few bytes (a
+// probe). If a broker has another encryption key or bucket than the controller, all its uploads are refused
+// until an administrator corrects that. Retrying with real records would be wasteful, because each refused
+// object stays in the bucket until the restore points of that time expire.
 //
 // All calls must be made on the first executor.
 #pragma once
@@ -14,8 +15,9 @@
 
 namespace dohle::archive {
 
-// Returns how long to wait before uploading the same records again, after the controller has refused them so many
-// times in a row. A new controller refuses older uploads once, so the first refusal causes no wait.
+// Returns how long to wait before uploading the same records again, after the controller has refused them
+// `refusals` times in a row. The first refusal causes no wait, because it is normal after a failover. A new
+// controller refuses all uploads that began before its term.
 absl::Duration DelayAfterRefusals(int refusals);
 
 class UploadProbe {
@@ -25,8 +27,9 @@ class UploadProbe {
               env::RunningTasks& running)
       : env_(env), catalog_(catalog), store_(store), running_(running) {}
 
-  // Returns whether the controller has accepted a probe that began after `time`. Otherwise it starts one, unless one
-  // is in progress or has just failed. The catalog must be known.
+  // Returns true if the controller has accepted a probe upload that began after `time`. Otherwise the method
+  // returns false and starts a new probe, unless one is in progress or has just failed. The broker must
+  // already have received the catalog.
   bool AcceptedSince(env::MonotonicTime time);
 
  private:

@@ -1,6 +1,6 @@
-// The decisions of a PartitionWorker that depend on its past. The worker performs the I/O, and reports its results
-// here. Both classes are pure state machines, and are not thread-safe. The argument `random_bits` selects the jitter
-// of a backoff.
+// Two state machines that decide when a PartitionWorker runs, retries and commits. The worker performs the
+// I/O, and reports the results to these classes. Neither class performs I/O or is thread-safe. The argument
+// `random_bits` selects the jitter of a backoff.
 #pragma once
 
 #include <memory>
@@ -23,13 +23,16 @@ enum class StepResult : uint8_t {
   kChanged,  // The replica must be observed again.
 };
 
-// Decides when a pass runs, and when its view of the catalog may be trusted. A plan only ever uses a catalog that was
-// refreshed after the replica's leader epoch and settings began, and after the last failure.
+// Decides when a worker runs a pass, which is a series of steps that it plans and performs for its replica.
+// It also decides when the worker must refresh the catalog. The worker only ever plans with a catalog that
+// was refreshed after the last change of the leader epoch or the topic's settings, and after the last
+// failure.
 class PassState {
  public:
   enum class State : uint8_t {
     kIdle,
-    kDormant,  // The topic is not tiered and has no chunks, so changes of its log start no pass.
+    // The topic is not tiered and has no chunks, so changes of the replica's log do not start a pass.
+    kDormant,
     kRunning,
     kBackingOff,
     kClosed,
@@ -66,9 +69,12 @@ class PassState {
   void RequestLater() { requested_ = true; }
   void Close() { state_ = State::kClosed; }
 
-  // Returns true if a pass begins. `changes` is Partition::changes(), and `requested` is a request of the log.
+  // Starts a pass and returns true if one is needed now. `changes` is the current value of
+  // Partition::changes(). `requested` is true if the log has asked for a pass, for example because it has
+  // closed a segment.
   bool BeginPass(env::MonotonicTime now, uint64_t changes, bool requested);
-  // The following methods belong to a running pass, which may have been closed in the meantime.
+  // The worker calls the following methods only during a pass. Close() may have been called since that pass
+  // began.
   void BeginStep(uint64_t changes);
   void OnObserved(int64_t sequence, bool dormant);
   // `in_doubt` is true if the bucket may have lost its objects.
@@ -82,12 +88,14 @@ class PassState {
   void EndStep(const StatusOr<StepResult>& result, env::MonotonicTime now, uint64_t random_bits);
 
  private:
-  // The state of the replica before the last refresh of the catalog, and the ArchivedLog::sequence after it.
+  // Describes the last refresh of the catalog. It holds the replica's leader epoch and settings from before
+  // the refresh, and the partition's ArchivedLog::sequence in the refreshed catalog.
   struct Refreshed {
     LeaderEpoch leader_epoch;
     std::shared_ptr<const storage::LogConfig> config;
     int64_t sequence;
-    int64_t recorded_sequence = -1;  // The sequence that the log has been given since then.
+    // The ArchivedLog::sequence whose range of records was last reported to the replica since the refresh.
+    int64_t recorded_sequence = -1;
   };
 
   bool in_pass() const { return state_ == State::kRunning || state_ == State::kClosed; }
@@ -114,9 +122,10 @@ class PassState {
   Offset settled_start_{0};
 };
 
-// Follows one upload or recall from its plan to its commit. A failed upload or commit is repeated with the same object.
-// If the controller refuses that object, an empty commit must prove that this broker still leads. A partition therefore
-// does not keep producing orphans.
+// Tracks one upload or recall from its plan to its commit. A failed upload or commit is retried with the same
+// object. If the controller refuses the object, this broker may no longer be the leader. It must then commit
+// an empty change before it uploads again, which proves that it still leads. A deposed leader therefore does
+// not keep uploading objects that are never committed.
 class TransferState {
  public:
   enum class State : uint8_t {
@@ -140,8 +149,9 @@ class TransferState {
   bool recalls() const { return transfer_.step.action == TieringStep::Action::kRecall; }
   env::MonotonicTime uploaded_at() const { return uploaded_at_; }
 
-  // Returns what to do about `step`, which was planned from `log`. The result of kStart must be passed to
-  // OnTransferred(), and that of a commit to OnCommitted().
+  // Returns what the worker must do about `step`, which it has planned from `log`. After kStart, the worker
+  // runs the transfer and passes the result to OnTransferred(). After kCommitChunk or kCommitNothing, it
+  // passes the result of the commit to OnCommitted().
   Action OnPlan(const TieringStep& step, const replica::ObservedLog& log, bool accepts_uploads,
                 env::MonotonicTime now);
   void OnTransferred(const Status& result, env::MonotonicTime now, uint64_t random_bits);
