@@ -12,7 +12,8 @@
 namespace dohle::archive {
 namespace {
 
-// Rounds wake the maintenance. This interval applies while there are none.
+// The maintenance loop normally runs after each backup round. If no rounds take place, it runs at this
+// interval.
 constexpr absl::Duration kBackupMaintenanceInterval = absl::Seconds(10);
 
 PartitionId BackupIdOf(const replica::Partition& partition) {
@@ -28,12 +29,13 @@ struct TrackedReplica {
   std::shared_ptr<replica::Partition> partition;
   std::shared_ptr<LeaderBackup> leader;  // It is null unless the replica led at its last sample.
   int64_t cut = -1;                      // The last cut for which that sample is valid.
-  // The sample stays valid while the partition has these values. The configuration is null if it must be repeated.
+  // The partition's change counter and configuration at its last sample. As long as both are unchanged, later
+  // rounds reuse that sample. `config` is null if the partition must be sampled again in any case.
   uint64_t changes = 0;
   std::shared_ptr<const storage::LogConfig> config;
   bool sampling = false;
-  // The cleaner has waited long enough for the records below `waited_for`. At `release_at`, the same becomes true
-  // for those below `waiting_for`.
+  // The cleaner waits only a limited time for the backup. It may compact the records below `waited_for` even
+  // if they are not backed up. At the time `release_at`, that limit is raised to `waiting_for`.
   Offset waited_for{0};
   Offset waiting_for{0};
   env::MonotonicTime release_at;
@@ -110,7 +112,9 @@ class BackupUploader::Driver {
       if (slice.IsOver()) co_await slice.Pause();
       leader->BeginRound(*catalog, round_);
     }
-    // A slow export gets a later pack, so that the others are stored in time.
+    // Small uploads are combined into shared packs. Wait up to three times for the partitions to open their
+    // records, and upload those that are ready each time. A slow partition thus goes into a later pack, and
+    // does not delay the others.
     for (int turn = 0; turn < 3; ++turn) {
       co_await round_->exporting.Wait(limit / 4);
       StartSharedPacks();
@@ -157,7 +161,8 @@ class BackupUploader::Driver {
 
   void StartSharedPacks() {
     std::vector<SharedPackEntry> entries = std::exchange(context_.unpacked, {});
-    // The smallest appends go first, so that most partitions keep their points if the time is short.
+    // Pack the smallest uploads first, so that the restore point covers as many partitions as possible if the
+    // time runs out.
     std::ranges::stable_sort(entries, {},
                              [](const SharedPackEntry& entry) { return entry.job->records.bytes(); });
     for (auto first = entries.begin(), last = first; first != entries.end(); first = last) {
@@ -165,7 +170,7 @@ class BackupUploader::Driver {
         bytes += last->job->records.bytes();
         if (bytes > context_.options.pack_bytes) break;
       }
-      // Only a job that is not large waits for a shared pack.
+      // The first entry always fits into the pack, because only small uploads wait for a shared pack.
       DOHLE_CHECK(last != first);
       env::Spawn(context_.executor(), WriteSharedPack({first, last}, context_.running.Take()));
     }
@@ -211,7 +216,9 @@ class BackupUploader::Driver {
 
   env::Task<void> ReleaseToCleaner(std::shared_ptr<TrackedReplica> tracked, Hold) {
     tracked->release_at = env::MonotonicTime::Max();
-    // If the cleaner passed the end of a long snapshot, the backup would need another one at once.
+    // Do not raise the cleaner's limit while the leader is making progress with an upload of its whole log.
+    // If the cleaner compacted records beyond the end of that upload, the backup would need another such
+    // upload at once.
     if (tracked->leader == nullptr || !tracked->leader->TakeSnapshotProgress())
       tracked->waited_for = tracked->waiting_for;
     replica::LocalLog& local = tracked->partition->local_log();

@@ -1,5 +1,6 @@
-// Backs up the logs that this broker leads, and makes the cleaner of every local replica wait for the backup.
-// It decides when a partition needs attention, and planner.h decides what happens to that partition.
+// Backs up the logs that this broker leads. It also keeps the log cleaner of every local replica from
+// compacting records that are not backed up yet. This class decides when a partition needs attention, and
+// planner.h decides what happens to that partition.
 //
 // The work runs on the first executor of the environment. Start() and Stop() may be called on any executor.
 #pragma once
@@ -23,8 +24,9 @@ class BackupUploader : public CutSource {
   ~BackupUploader() override;
 
   void Start();
-  // Waits until all work has ended. The caller first stops the store and the quota, so that their calls fail.
-  // It must complete before the logs are closed, and may be called without Start(). Later cuts are empty.
+  // Waits until all work has ended. The caller must first stop the store and the quota, so that their calls
+  // fail. The task must complete before the logs are closed. The method may be called without Start().
+  // Afterwards, Upload() returns an empty result.
   env::Task<void> Stop();
 
   env::Task<void> SampleGroupOffsets() override;

@@ -1,4 +1,5 @@
-// Carries out the plans for one partition during one leader epoch. Everything runs on the first executor.
+// Backs up one partition during one leader epoch, by performing the uploads that BackupPlanner asks for.
+// Everything runs on the first executor.
 #pragma once
 
 #include <memory>
@@ -32,21 +33,24 @@ class Countdown {
   std::shared_ptr<env::OneShot<bool>> zero_ = std::make_shared<env::OneShot<bool>>();
 };
 
-// The appends that one round has started. Those that outlast it continue in the background.
+// Tracks the uploads of new records that one backup round has started. Uploads that have not finished when
+// the round ends continue in the background.
 struct RoundUploads {
   std::atomic<bool> current{true};  // It becomes false when the next round begins its uploads.
   Countdown exporting;
   Countdown uploading;
 };
 
-// An exported append that waits for a shared pack.
+// A small upload of new records whose files are open, and which waits to be written into one pack together
+// with those of other partitions.
 struct SharedPackEntry {
   PackJob* job;
   std::shared_ptr<env::OneShot<bool>> done;
 };
 
-// Limits the concurrent snapshots that only save space. Further ones are left to a later round, because a partition
-// cannot merge its extents while its snapshot waits in a queue.
+// A snapshot uploads a partition's whole log again. It is optional if it only saves space in the bucket. At
+// most this many optional snapshots run at a time. Further ones are postponed to a later round instead of
+// being queued, because a partition cannot merge its small extents while its snapshot waits in a queue.
 inline constexpr int kMaxOptionalSnapshots = 4;
 
 // Holds what all partitions of a broker share.
@@ -62,8 +66,8 @@ struct BackupContext {
   PackWriter writer{options, env, catalog, store, stop};
   UploadProbe probe{env, catalog, store, running};
   std::vector<SharedPackEntry> unpacked;
-  // A job in the background opens its files only when it has one of these slots. Each kind has its own, because
-  // a snapshot can take hours.
+  // These slots limit the background jobs of each kind. A job opens its files only when it has a slot. The
+  // kinds do not share their slots, because a snapshot (an upload of a whole log) can take hours.
   TransferSlots backlogs{4};
   TransferSlots merges{4};
   TransferSlots comparisons{16};
@@ -79,11 +83,14 @@ class LeaderBackup : public std::enable_shared_from_this<LeaderBackup> {
 
   const LogSample& sample() const { return sample_; }
   void SetSample(LogSample sample);
-  // Starts to upload the records up to the sample, unless an earlier append is still in progress.
+  // Starts to upload the new records up to the sampled high watermark, unless an earlier upload of new
+  // records is still in progress.
   void BeginRound(const Catalog& catalog, const std::shared_ptr<RoundUploads>& round);
-  // Adds the partition to `cut`, and starts a rewrite if one is due.
+  // Adds the partition's result of this round to `cut`. If the planner wants to merge small extents or to
+  // upload the whole log again, the method also starts that upload in the background.
   void Report(const Catalog& catalog, UploadedCut& cut);
-  // Returns true if a snapshot for which the backup waits has advanced since the last call.
+  // Returns true if the backup cannot continue until the whole log has been uploaded again, and that upload
+  // has stored another pack since the last call.
   bool TakeSnapshotProgress() { return std::exchange(snapshot_packs_, 0) > 0; }
   // Makes the uploads end soon.
   void Close() { open_ = false; }
@@ -91,21 +98,26 @@ class LeaderBackup : public std::enable_shared_from_this<LeaderBackup> {
  private:
   using Hold = env::RunningTasks::Hold;
 
-  // Returns true if the sample reaches objects of earlier leaders that have not been compared with the log.
+  // Returns true if the log must be compared with the objects that earlier leaders have uploaded, before the
+  // backup may be extended. After a rollback, those objects can hold other records in the same leader epoch
+  // (see chunk_comparison.h).
   bool NeedsComparison(const Catalog& catalog);
   // Compares them, and then begins `round`.
   env::Task<void> Compare(std::shared_ptr<RoundUploads> round, std::shared_ptr<LeaderBackup>, Hold);
   void StartAppend(const Catalog& catalog, const std::shared_ptr<RoundUploads>& round);
-  // Reports the records that the backup would have to give up, and returns true until the metadata has their loss.
+  // If this leader lacks or has replaced records that are in the backup, the method reports their loss.
+  // Returns true until that loss is recorded in the metadata. The backup must not be changed before then.
   bool AwaitsLossReport(const Catalog& catalog) const;
-  // After repeated refusals, the plan has no uploads until the controller has accepted a probe.
+  // Returns the planner's next plan. If the controller has refused this partition's uploads repeatedly, the
+  // uploads are removed from the plan until the controller has accepted a test upload (see upload_probe.h).
   BackupPlan Plan(const Catalog& catalog);
   // Returns true if the last plan was empty, and nothing has happened that could change it.
   bool IsQuiet(const Catalog& catalog) const;
   env::Task<void> Append(UploadRequest request, std::shared_ptr<RoundUploads> round,
                          std::shared_ptr<LeaderBackup>, Hold);
-  // Uploads the next part of the records up to the latest sample. Returns false if the rest is left to the next
-  // round. `round` is null in the background.
+  // Uploads the next part of the records up to the latest sampled high watermark. Returns false if nothing
+  // remains, or if the rest is left to the next round. `round` is null if the upload continues in the
+  // background after its round has ended.
   env::Task<bool> ContinueAppend(const RoundUploads* round);
   env::Task<void> Rewrite(UploadRequest request, std::shared_ptr<LeaderBackup>, Hold);
   // These methods pass the result to the planner, and return false after a failure.
@@ -118,12 +130,15 @@ class LeaderBackup : public std::enable_shared_from_this<LeaderBackup> {
   BackupPlanner planner_;
   LogSample sample_;
   std::atomic<bool> open_{true};
-  // A partition that has been in a point catches up before those that are uploading their history.
+  // True once a restore point has covered this partition in this leader epoch. Its background uploads then
+  // take priority over those of partitions that are still uploading their history.
   std::atomic<bool> was_covered_{false};
-  // The end of the objects that this leader has found, if its log can still grow into them with the same epoch. It is
-  // otherwise 0, and unset before the first plan.
+  // After a rollback, the bucket can already hold records with this leader's epoch or a later one. This is
+  // the end offset of those records, and the log is compared with them until it has reached that offset. The
+  // value is 0 if there are no such records, and is absent before the first plan.
   std::optional<Offset> inherited_end_;
-  // The result of the last comparison, with the high watermark and the sequence of the catalog at its start.
+  // The result of the last comparison of the log with the uploaded objects. The next two members hold the
+  // high watermark and the catalog's sequence at the time when that comparison began.
   ReusedObjects reused_;
   Offset compared_end_ = kNoOffset;
   int64_t compared_sequence_ = -1;

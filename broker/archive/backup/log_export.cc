@@ -13,12 +13,14 @@
 namespace dohle::archive {
 namespace {
 
-// An append takes no further segment beyond these limits. They bound its open files, and the work that a
-// failover loses.
+// One upload of new records includes no further segment once it has reached either of these limits. They
+// bound the number of open files, and the work that is lost if the leader changes before the upload is
+// committed.
 constexpr size_t kMaxAppendSegments = 8;
 constexpr uint64_t kMaxAppendBytes = 512 << 20;
 
-// Returns the batches of `segment`, which ends at `segment_end`, in the range of `exported`.
+// Returns the part of the file of `segment` that holds the batches in the offset range of `exported`.
+// `segment_end` is the end offset of the segment.
 StatusOr<env::FileSlice> SliceOf(storage::Segment& segment, Offset segment_end,
                                  const storage::SegmentExport& exported, bool may_block) {
   if (segment.lost_from() && *segment.lost_from() < exported.end_offset)

@@ -1,4 +1,5 @@
-// Takes samples and ranges of batches out of a leader's log.
+// Reads a leader's log for the backup. SampleLeader() takes its offsets, and LogExport reads a range of its
+// batches.
 #pragma once
 
 #include <deque>
@@ -14,12 +15,14 @@ namespace dohle::archive {
 // Returns nothing unless this broker leads. It must be called in the partition's lane, and performs no I/O.
 std::optional<LogSample> SampleLeader(const replica::Partition& partition);
 
-// The batches that a range of offsets had at one moment. The object keeps their files open, so neither
-// compaction nor retention affects it. One thread at a time may use it, without the lane.
+// A read-only view of the batches in a range of offsets, as they were when the view was opened. The object
+// keeps the segment files open, so later compaction or retention does not affect it. It may be used outside
+// the partition's lane, by one thread at a time.
 class LogExport {
  public:
-  // Exports the range of `request`, or only its first part for a very large append. The caller holds the
-  // partition's lane. It fails with the errors of the log and with the following ones:
+  // Opens the range of offsets in `request`. If the request is a very large append, it opens only the first
+  // part of the range. The caller must be in the partition's lane. The errors are those of the log, and the
+  // following ones:
   //   kAborted      This broker does not lead in `leader_epoch`, or the range is no longer local.
   //   kDataLoss     The range has known damage.
   //   kUnavailable  The call could be slow, and `may_block` is false.
@@ -33,14 +36,16 @@ class LogExport {
   bool done() const { return segments_.empty(); }
   const std::deque<storage::SegmentExport>& segments() const { return segments_; }
 
-  // The remaining methods verify the checksum, the offsets and the leader epoch of each batch. They return an
-  // extent without its place in a pack. They block, and return kDataLoss if a batch is damaged or missing.
-  // The object must be discarded after an error.
+  // The remaining methods read batches, and verify the checksum, the offsets and the leader epoch of each
+  // one. They return an Extent that describes the batches, in which the caller must still set the pack and
+  // the position. They block, and return kDataLoss if a batch is damaged or missing. The object must be
+  // discarded after an error.
   //
   // Appends all batches to `copy`.
   StatusOr<Extent> ReadAll(std::string& copy) { return Read(bytes_, bytes_, &copy); }
-  // Reads the next of several similar parts, which only a single batch can make larger than `max_bytes`.
-  // `content` needs memory only if the part spans segments.
+  // Splits the remaining batches into parts of similar size, and sets `content` to the first part. A part
+  // exceeds `max_bytes` only if it is a single larger batch. `content` refers directly to the segment file,
+  // unless the part spans segments and must be copied into memory.
   StatusOr<Extent> ReadPart(uint64_t max_bytes, env::FileSlice& content);
 
  private:

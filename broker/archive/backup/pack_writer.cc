@@ -14,7 +14,9 @@ namespace {
 
 constexpr Backoff kPackBackoff{absl::Milliseconds(100), absl::Seconds(10)};
 constexpr int kPackAttempts = 3;
-constexpr int kSnapshotPackAttempts = 10;  // One missing pack wastes all others of a snapshot.
+// The packs of a snapshot get more attempts, because the whole snapshot is useless if one of its packs is
+// missing.
+constexpr int kSnapshotPackAttempts = 10;
 constexpr size_t kMaxParallelParts = 6;
 
 const std::atomic<bool>* PriorityOf(const PackJob& job) { return job.urgent ? &job.wanted : nullptr; }
@@ -31,7 +33,8 @@ void RecordLocalError(PackJob& job, const Status& error) {
 
 }  // namespace
 
-// The parts of a job are read in their order, and uploaded in parallel.
+// The state of one WriteOwn() call. It splits the job's records into parts, each of which becomes one pack.
+// The parts are read in order, and uploaded in parallel.
 struct PackWriter::OwnPacks {
   PackJob& job;
   TransferSlots reader{1};
@@ -46,7 +49,8 @@ env::Task<bool> PackWriter::Export(PackJob& job) {
                            LogExport::Open(job.partition, job.leader_epoch, job.request, may_block));
     return OkStatus();
   };
-  // The first attempt needs no slot, so a lane that hangs delays no other partition.
+  // First try to open the records without blocking. This attempt takes no read slot, so a partition whose
+  // lane hangs does not delay the others.
   env::LaneGuard in_lane = co_await job.partition.local_log().EnterLane();
   Status opened = open(false);
   in_lane.Leave();
@@ -60,7 +64,8 @@ env::Task<bool> PackWriter::Export(PackJob& job) {
   }
   job.result.high_watermark = job.records.high_watermark();
   if (!job.urgent || options_.IsLarge(job.records.bytes())) co_return true;
-  // A shared pack must not wait for the disk of one partition.
+  // These records will go into a pack that is shared with other partitions. Load them into the page cache
+  // now, so that writing that pack does not wait for this partition's disk.
   for (const storage::SegmentExport& segment : job.records.segments()) {
     const env::FileSlice& slice = segment.records;
     if (slice.length == 0 || slice.file->SeemsCached(slice.position, slice.length)) continue;
@@ -188,7 +193,8 @@ env::Task<bool> PackWriter::WriteSharedInSlot(const std::vector<PackJob*>& jobs)
 env::Task<std::optional<PackId>> PackWriter::Store(env::FileSlice content, uint32_t crc, int attempts) {
   DOHLE_CHECK(attempts > 0 && content.length > 0);
   const PackId pack{catalog_.Current()->sequence, env_.random.Next()};
-  // The checksum keeps the store from accepting a file that has changed since its verification.
+  // The upload reads the segment file a second time. Passing the checksum makes the store reject the upload
+  // if the file has changed since its batches were verified.
   const object_store::ObjectContent object{.file = std::move(content), .crc32c = crc};
   for (int failures = 0; !stop_.stopped(); ++failures) {
     const Status created = co_await store_.Create(PackKey(pack), object);

@@ -1,6 +1,6 @@
-// Copies batches from the local logs into packs, within the broker's limits on concurrency, memory and rate. It
-// never changes the catalog. All calls must be made on one executor, and they may overlap. The arguments of a
-// task must outlive it.
+// Uploads batches from the local logs into packs, which are the objects of the backup. It keeps within the
+// broker's limits on concurrency, memory and rate, and never changes the catalog. All calls must be made on
+// one executor, and they may overlap. The arguments of a task must outlive it.
 #pragma once
 
 #include <atomic>
@@ -30,25 +30,29 @@ struct PackJob {
 
 class PackWriter {
  public:
-  // All references must outlive this object. The catalog must be known before a pack is written.
+  // All references must outlive this object. The broker must have received the catalog before it writes a
+  // pack.
   PackWriter(const BackupOptions& options, env::Env& env, const CatalogClient& catalog,
              object_store::ObjectStore& store, env::StopSignal& stop)
       : options_(options), env_(env), catalog_(catalog), store_(store), stop_(stop) {}
 
   // Sets `job.records` and returns true, or sets `job.result` and returns false.
   env::Task<bool> Export(PackJob& job);
-  // These methods upload the exported records, and set the results of the jobs.
-  // WriteShared() makes one pack, into which all records must fit, and returns whether it has stored it.
+  // These methods upload the records that Export() has opened, and set the results of the jobs. WriteOwn()
+  // writes one or more packs for a single job. WriteShared() writes one pack for all `jobs`, whose records
+  // must fit into it, and returns whether that pack was stored.
   env::Task<void> WriteOwn(PackJob& job);
   env::Task<bool> WriteShared(const std::vector<PackJob*>& jobs);
-  // Requests a verification of the replica if the job has met unknown damage. It enters the partition's lane.
+  // If the job has found damage that the replica does not know of yet, this requests a verification of the
+  // replica. The method enters the partition's lane.
   static env::Task<void> ReportDamage(const PackJob& job);
 
  private:
   struct OwnPacks;
 
   env::Task<void> WriteParts(OwnPacks& packs);
-  // These methods return the size of the next part, and the position of its extent in the job's result.
+  // WritePart() uploads the next part of a job's records as one pack, and returns its size. ReadPart() reads
+  // that part into `content`, and returns the index of its extent in the job's result.
   env::Task<uint64_t> WritePart(OwnPacks& packs);
   env::Task<std::optional<size_t>> ReadPart(OwnPacks& packs, env::FileSlice& content);
   env::Task<bool> WriteSharedInSlot(const std::vector<PackJob*>& jobs);
@@ -62,11 +66,14 @@ class PackWriter {
   const CatalogClient& catalog_;
   object_store::ObjectStore& store_;
   env::StopSignal& stop_;
-  // A slot holds at most one pack in memory. Shared packs have separate slots, so no backlog can delay them.
+  // These slots limit the concurrent uploads, each of which holds at most one pack in memory. The packs that
+  // several partitions share have their own slots, so that a partition with a large backlog cannot delay
+  // them.
   TransferSlots shared_packs_{4};
   TransferSlots own_packs_{6};
   TransferSlots background_packs_{4};  // This is the share of `own_packs_` for jobs that are not urgent.
-  // Each of these occupies an I/O thread, which producers need too.
+  // These slots limit the concurrent reads of segments. Each read occupies an I/O thread, which producers
+  // need too.
   TransferSlots shared_reads_{1};
   TransferSlots other_reads_{2};
 };

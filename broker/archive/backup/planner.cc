@@ -11,9 +11,12 @@ namespace {
 
 using RequestKind = UploadRequest::Kind;
 
-// The controller refuses some packs forever, so a report is repeated only if the upload was expensive.
+// If the controller does not commit an upload, the planner normally discards it and uploads the records
+// again, because the controller refuses some packs forever. A snapshot of several packs is expensive to
+// repeat, so it is offered up to this many times.
 constexpr int kReportsOfLargeSnapshot = 4;
-// Bounds the size of a report while no round succeeds. The remaining records are uploaded afterwards.
+// While no backup round succeeds, the planner stops uploading after this many uncommitted uploads, which
+// bounds the size of its report. The remaining records are uploaded once a round has succeeded.
 constexpr size_t kMaxUncommittedUploads = 32;
 
 bool RefusesUpload(const RestorePoint& point, const PartitionId& id) {
@@ -32,7 +35,8 @@ bool HasExtent(const BackupLog& log, const Extent& extent) {
 // Returns BackupLog::chunks_end for a backup that begins at `start`.
 Offset UsableChunksEnd(const ArchivedLog& archived, const LogSample& sample, Offset start) {
   if (archived.start_offset > start) return Offset(0);
-  // A chunk beyond the last stable offset can know the outcome of a transaction that is open at the cut.
+  // The backup may rely only on chunks below the last stable offset. A later chunk can record the outcome of
+  // a transaction that was still open when the offsets were sampled.
   const Offset stable = std::min({std::max(sample.last_stable, sample.local_start), sample.high_watermark,
                                   sample.chunks_differ_from.value_or(sample.high_watermark)});
   const Offset agreed = storage::AgreedEnd({archived.start_offset, archived.end_offset(), archived.epochs},
@@ -41,7 +45,8 @@ Offset UsableChunksEnd(const ArchivedLog& archived, const LogSample& sample, Off
   return next == archived.chunks.begin() || next[-1].end_offset <= start ? Offset(0) : next[-1].end_offset;
 }
 
-// Returns the part of `log` that still describes the sampled log. `archived` may be null.
+// Returns the backup `log`, adapted to the leader's log in `sample`. The result omits the records that the
+// leader has deleted or replaced, and those extents whose records are now in chunks. `archived` may be null.
 BackupLog Reconcile(BackupLog log, const LogSample& sample, const ArchivedLog* archived) {
   const Offset end =
       std::min(sample.high_watermark, sample.extents_differ_from.value_or(sample.high_watermark));
@@ -49,8 +54,9 @@ BackupLog Reconcile(BackupLog log, const LogSample& sample, const ArchivedLog* a
                             ? storage::AgreedEnd({log.start_offset, log.end_offset, log.epochs},
                                                  sample.epochs, sample.log_start, end)
                             : std::min(log.end_offset, end);
-  // A new leader can still have records that its predecessor has deleted. They are left out, unless an unclean
-  // election may have replaced them.
+  // Move the start of the backup to the leader's log start offset. The start is normally only raised, because
+  // a new leader can still have records that its predecessor has deleted, and those must stay out of the
+  // backup. It is lowered only if the backup shares no records with the log, as after an unclean election.
   if (agreed <= log.start_offset || log.start_offset < sample.log_start) log.start_offset = sample.log_start;
   log.chunks_end = Offset(0);
   if (sample.tiered && archived != nullptr) {
@@ -59,7 +65,8 @@ BackupLog Reconcile(BackupLog log, const LogSample& sample, const ArchivedLog* a
   }
   const Offset floor = FloorOf(log);
   std::erase_if(log.extents, [&](const Extent& e) { return e.end_offset <= floor || e.end_offset > agreed; });
-  // Compaction may have removed values in favor of the records that are lost now.
+  // If the end of a compacted backup is removed, the rest must be discarded too. Compaction may have removed
+  // older values in favor of the records that are now lost.
   const bool incomplete = agreed < log.end_offset && !std::ranges::all_of(log.extents, &Extent::dense);
   if (incomplete || log.extents.empty() || log.extents.front().base_offset > floor) {
     log.extents.clear();
@@ -89,9 +96,13 @@ std::optional<BackupChange> Difference(const BackupLog& committed, const BackupL
 std::optional<kafka::Loss> LossOfBackup(const BackupLog& backup, const LogSample& sample) {
   if (sample.unusable || backup.epochs.empty()) return std::nullopt;
   const LeaderEpoch last_epoch = backup.epochs.back().epoch;
-  // A deposed leader can see a backup that its successor has extended, but none with other records in its own epochs.
+  // If the backup has reached this leader's epoch or a later one, its additional records are no loss, because
+  // this broker may be a deposed leader whose successor has extended the backup. The exception is a
+  // comparison that has found different records in the same epoch.
   if (last_epoch >= sample.leader_epoch && !sample.extents_differ_from) return std::nullopt;
-  // Compaction can hide an older epoch from a replica, so only the start of a newer one is evidence.
+  // Find the offset from which the log certainly lacks the backup's records. A missing older epoch proves
+  // nothing, because a replica that has copied a compacted log may never have seen that epoch. Only the start
+  // of an epoch that is newer than the backup's last one counts as evidence.
   Offset older_end =
       std::min(sample.high_watermark, sample.extents_differ_from.value_or(sample.high_watermark));
   for (const storage::EpochStart& entry : sample.epochs) {
@@ -157,7 +168,8 @@ BackupPlan BackupPlanner::Plan(const LogSample& sample, const Catalog& catalog, 
     has_snapshot |= each.snapshot;
     awaits_next_cut |= each.upload.extents.back().end_offset > sample.high_watermark;
   }
-  // The old extents keep their epochs, because a replica that has copied a compacted log knows fewer of them.
+  // Take the leader epochs from the log only for the newly added records. The existing extents keep their
+  // recorded epochs, because a replica that has copied a compacted log may know fewer of them.
   const Offset epochs_from = draft.epochs.empty() ? draft.start_offset : kept_end;
   for (const storage::EpochStart& entry :
        storage::EpochsBetween(sample.epochs, epochs_from, draft.end_offset)) {
@@ -167,7 +179,9 @@ BackupPlan BackupPlanner::Plan(const LogSample& sample, const Catalog& catalog, 
   BackupPlan plan{Difference(committed, draft, id_, sample.leader_epoch)};
   if (plan.change && !plan.change->extents.empty()) planned_ = Basis{catalog.sequence, committed.sequence};
   if (draft.end_offset < sample.high_watermark) {
-    // Records that are neither local nor in a usable chunk must wait until the tiering has repaired the archive.
+    // The backup can only continue with records that are in the local log. If the next records are neither
+    // local nor in a chunk that the backup can use, it must wait until tiered storage has repaired the
+    // archive.
     const bool readable = draft.end_offset >= sample.local_start;
     plan.stale = readable ? failure_.value_or(StaleCause::kUploading) : StaleCause::kDamaged;
     if (!readable || awaits_next_cut || uncommitted_.size() >= kMaxUncommittedUploads) return plan;
@@ -177,7 +191,8 @@ BackupPlan BackupPlanner::Plan(const LogSample& sample, const Catalog& catalog, 
       plan.append = UploadRequest{RequestKind::kAppend, draft.end_offset, sample.high_watermark};
     }
   }
-  // A point may call the partition complete only if its backup reaches the cut.
+  // A restore point may count the partition as complete only if its backup reaches the sampled high
+  // watermark.
   DOHLE_CHECK(plan.stale || draft.end_offset >= sample.high_watermark);
   if (has_snapshot || plan.rewrite) return plan;
   plan.rewrite = PlanMerge(draft, sample, now_ms);
@@ -232,14 +247,17 @@ std::optional<UploadRequest> BackupPlanner::PlanMerge(const BackupLog& draft, co
   };
   while (last != extents.end() && fits(*last)) bytes += (last++)->range.bytes;
   DOHLE_CHECK(last != first);
-  // A chunk will soon supersede the extents of a busy tiered log.
+  // Merge at once if no further extent can join the merge, for example because the pack would be full. A
+  // tiered log does not do that, because the chunk of its next uploaded segment will soon replace these
+  // extents anyway.
   const bool full = last != extents.end() && !sample.tiered;
   const auto shared = static_cast<double>(std::ranges::count_if(first, extents.end(), &Extent::shared));
   if (!full && shared < options_.max_shared_extents * jitter_ &&
       !IsOlder(*first, options_.max_shared_age, now_ms))
     return std::nullopt;
-  // Each small extent remains more than twice as large as the next one. Both their number and the number of
-  // uploads of a record are therefore logarithmic.
+  // Also include each preceding extent that is at most twice as large as the merged bytes so far. Every small
+  // extent thus stays more than twice as large as the next one. The number of small extents, and the number
+  // of times that a record is uploaded, therefore grow only logarithmically.
   while (first != extents.begin() && fits(first[-1]) && first[-1].range.bytes <= 2 * bytes)
     bytes += (--first)->range.bytes;
   return UploadRequest{RequestKind::kMerge, std::max(first->base_offset, floor), last[-1].end_offset};
@@ -251,12 +269,14 @@ bool BackupPlanner::SnapshotIsDue(const BackupLog& draft, const LogSample& sampl
   uint64_t bytes = 0;
   uint64_t unmergeable = 0;
   for (const Extent& extent : draft.extents) {
-    // Retention, and not compaction, explains why the log lacks a part of the first extent.
+    // The sizes of the backup and the log are compared to find out how much compaction has removed. An extent
+    // that begins below the local log is left out, because retention has removed those records.
     if (extent.base_offset >= sample.local_start) bytes += extent.range.bytes;
     if (extent.shared && extent.base_offset < mergeable_from_) ++unmergeable;
   }
   const uint64_t local_bytes = sample.compacted_bytes.value_or(bytes);
-  // A large log has many extents anyway, and is expensive to replace.
+  // Allow one more unmergeable extent for each full pack in the backup. A large log has many extents anyway,
+  // and uploading it again is expensive.
   const uint64_t tolerated = static_cast<uint64_t>(options_.max_shared_extents) + bytes / options_.pack_bytes;
   return bytes > 2 * local_bytes || unmergeable > tolerated ||
          ((bytes > local_bytes || unmergeable > 0) &&

@@ -1,8 +1,12 @@
 // Decides how the backup of one partition follows the log of its leader. It performs no I/O.
 //
-// A backup always consists of a prefix from one snapshot of a replica's files, followed by dense records, and it
-// ends at or above the high watermark of that snapshot. A mixture of two compactions could keep a value whose
-// tombstone has been removed. An earlier end could lack both a value and its successor.
+// Compaction restricts how a backup may be assembled. A range of offsets is "dense" if compaction has removed
+// none of its records. A "snapshot" is an upload of the log from one replica's files as they were at one
+// moment. The planner keeps two invariants:
+// - Only one snapshot, at the start of the backup, may contain compacted records, and all later records are
+//   dense. A backup that mixed two compactions could keep a value whose tombstone has been removed.
+// - The backup ends at or above the high watermark at the time of that snapshot. Otherwise it could lack both
+//   a value that compaction has removed and the newer value of the same key.
 #pragma once
 
 #include <optional>
@@ -13,10 +17,12 @@
 
 namespace dohle::archive {
 
-// The state of a leader's log at a cut.
+// The state of a leader's log at the moment when a backup round has sampled it.
 struct LogSample {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
-  std::optional<StaleCause> unusable;  // If it is set, the backup must not be adapted to this log.
+  // This is set if the log is not a reliable source at present, and holds the reason. The backup must then
+  // stay unchanged.
+  std::optional<StaleCause> unusable;
   Offset log_start{0};
   Offset local_start{0};
   Offset last_stable{0};
@@ -24,7 +30,8 @@ struct LogSample {
   bool tiered = false;
   std::optional<uint64_t> compacted_bytes;  // The size of the log, if the topic is or was compacted.
   std::vector<storage::EpochStart> epochs;
-  // The offsets from which the extents and the chunks have other records despite equal epochs (see ReusedObjects).
+  // After a rollback, the bucket can hold other records than the log despite equal leader epochs (see
+  // ReusedObjects). These are the offsets from which that is so for the backup's extents and for the chunks.
   std::optional<Offset> extents_differ_from = {};
   std::optional<Offset> chunks_differ_from = {};
 };
@@ -32,9 +39,14 @@ struct LogSample {
 // A request to upload the local batches in [from, end).
 struct UploadRequest {
   enum class Kind : uint8_t {
-    kAppend,    // The records continue the backup. They must be dense, and any first part of them is useful.
-    kMerge,     // The records replace small extents. They must be dense and complete.
-    kSnapshot,  // The records replace the whole prefix. They must be complete.
+    // Extends the backup. Compaction must not have removed any of the records. A partial upload is still
+    // useful.
+    kAppend,
+    // Replaces many small extents. Compaction must not have removed any of the records, and all must be
+    // uploaded.
+    kMerge,
+    // Replaces the backup from its start on. The records may be compacted, and all must be uploaded.
+    kSnapshot,
   };
   Kind kind = Kind::kAppend;
   Offset from{0};
@@ -44,20 +56,25 @@ struct UploadRequest {
 struct UploadResult {
   std::vector<Extent> extents;  // The consecutive extents that were stored, even if a later one has failed.
   Offset high_watermark{0};     // Its value at the time of the export.
-  bool sparse = false;          // True if the upload has stopped at records that are not dense.
+  // True if the upload has stopped because compaction has removed records from its range.
+  bool sparse = false;
   std::optional<StaleCause> failure;
 };
 
 struct BackupPlan {
   std::optional<BackupChange> change;
-  std::optional<StaleCause> stale;  // It is absent if the backup ends at the cut after the change.
-  // The caller ignores `append` while an earlier append is in progress, and treats `rewrite` likewise.
+  // The reason why the backup will not reach the sampled high watermark, even after `change`. It is absent if
+  // the backup will reach it.
+  std::optional<StaleCause> stale;
+  // The uploads to start. `append` adds new records, and `rewrite` is a merge or a snapshot. The caller
+  // ignores each of them while an earlier upload of the same kind is in progress.
   std::optional<UploadRequest> append;
   std::optional<UploadRequest> rewrite;
 };
 
-// Returns the cause, the offsets and the leader epoch of the records that `backup` has, and that the sampled leader
-// has replaced or lacks. Returns nothing if there are none, or if the sample cannot prove it.
+// Checks whether `backup` has records that the leader in `sample` lacks or has replaced, for example after an
+// unclean election. If so, it returns a loss in which the cause, the offsets and the leader epoch are set.
+// Returns nothing if there are no such records, or if the sample cannot prove that there are.
 std::optional<kafka::Loss> LossOfBackup(const BackupLog& backup, const LogSample& sample);
 
 // One object serves one leader epoch. It remembers the uploads that are not committed yet, and is not thread-safe.
@@ -67,10 +84,11 @@ class BackupPlanner {
   BackupPlanner(const BackupOptions& options, PartitionId id, uint64_t random_bits)
       : options_(options), id_(id), jitter_(1 - static_cast<double>(random_bits % 256) / 1024) {}
 
-  // Forgets the uploads that earlier rounds have committed or refused, and returns true after a refusal. The uploads
-  // of a round that has failed are reported again. `catalog` must include those rounds.
+  // Must be called at the start of each backup round, with a catalog that includes all earlier rounds.
+  // Forgets the uploads that the controller has committed or refused since, and returns true if it has
+  // refused them. If the previous round has failed as a whole, the uploads are kept and reported again.
   bool BeginRound(const Catalog& catalog);
-  // Returns the number of rounds that have refused uploads since one has accepted them.
+  // Returns how many times in a row the controller has refused this partition's uploads.
   int refusals() const { return refusals_; }
   // May be called at any time with the latest sample. `now_ms` is the wall time.
   BackupPlan Plan(const LogSample& sample, const Catalog& catalog, int64_t now_ms);
@@ -82,11 +100,14 @@ class BackupPlanner {
   struct Uncommitted {
     UploadResult upload;
     bool snapshot = false;
-    bool waits = false;  // True if the last plan has not reached the high watermark of the snapshot.
+    // True if the last plan could not use this upload yet. The sampled high watermark was below its end or,
+    // for a snapshot, the backup would have ended below the high watermark at the time of the snapshot.
+    bool waits = false;
     int reports = 0;
   };
 
-  // The state of the catalog on which a change with new extents is based.
+  // The sequences of the catalog and of the partition's backup when a change with new extents was planned.
+  // BeginRound() compares them with a later catalog to learn whether the change was committed.
   struct Basis {
     int64_t catalog_sequence;
     int64_t backup_sequence;
@@ -108,8 +129,12 @@ class BackupPlanner {
   std::optional<Basis> planned_;
   std::optional<Basis> reported_;
   int refusals_ = 0;
-  Offset sparse_at_ = kNoOffset;       // A backup that ends here can only continue with a snapshot.
-  Offset mergeable_from_{0};           // A merge below this offset has met compaction or damage.
+  // The offset at which an append has last met compacted records. If the backup ends there, only a snapshot
+  // can extend it.
+  Offset sparse_at_ = kNoOffset;
+  // Extents below this offset are not merged, because an earlier merge has found their local records
+  // compacted or damaged.
+  Offset mergeable_from_{0};
   std::optional<StaleCause> failure_;  // The result of the last attempt to extend the backup.
 };
 

@@ -46,7 +46,8 @@ void BackupMetrics::Write(const CatalogClient& client, metrics::Exposition& out)
       if (count > 0) causes.insert(kStaleCauseNames[i]);
     }
   }
-  // A failed round makes the causes of the last point obsolete, and the archive's problem explains both.
+  // Export only the most fundamental cause. A failed round takes precedence over the stale partitions of the
+  // last restore point, and a problem of the archive takes precedence over both.
   if (!status.problem.empty()) causes = {status.problem};
   const ArchiveHealth health = client.Health();
   if (!health.accepts_uploads() && health.problem != ArchiveProblem::kUnknown)

@@ -11,7 +11,7 @@ namespace dohle::archive {
 
 class BackupMetrics {
  public:
-  // Keeps the last known period if `status` has none.
+  // Stores the status that the controller has sent. If `status.period` is absent, the previous value is kept.
   void Update(const RoundStatus& status);
   void CountPause(absl::Duration duration, bool expired);
   // Omits the metrics of the restore points until the controller has sent them.

@@ -11,12 +11,13 @@
 namespace dohle::archive {
 namespace {
 
-// The time for a response while no coordinator is paused.
+// The controller waits this long for the brokers' reports in the steps in which no coordinator is paused.
 constexpr absl::Duration kResponseLimit = absl::Seconds(1);
 constexpr int32_t kMaxUploadLimitMs = 32'000;
-// A broker that has caused a long pause in this many rounds in a row is slow.
+// A broker counts as slow if it has forced a longer pause of the coordinators in this many rounds in a row.
 constexpr int kLongPausesOfSlowBroker = 3;
-// Slow brokers join only one of this many rounds, which by default yields two complete points a minute.
+// Slow brokers take part in only one out of this many rounds. With the default interval, that still yields
+// two complete restore points a minute.
 constexpr int kSlowBrokerPeriod = 6;
 
 // Visits the partitions that a complete point covers.
@@ -47,7 +48,8 @@ Round::Round(uint64_t id, const metadata::MetadataImage& image, RoundPacing& pac
   const auto is_slow = [&](const auto& entry) {
     return pacing.long_pauses[entry.first] >= kLongPausesOfSlowBroker;
   };
-  // If most brokers are slow, the cluster is overloaded, and a point without them would be of little use.
+  // Leave the slow brokers out only if they are at most half of all brokers. Otherwise the whole cluster is
+  // overloaded, and a restore point without them would be of little use.
   const bool few_are_slow = 2 * std::ranges::count_if(members_, is_slow) <= std::ssize(members_);
   if (++pacing.rounds % kSlowBrokerPeriod != 0 && few_are_slow) std::erase_if(members_, is_slow);
   Begin(RoundStep::kPrepare, now + kResponseLimit);
@@ -63,7 +65,8 @@ void Round::Begin(RoundStep step, env::MonotonicTime deadline) {
 std::optional<RoundCommand> Round::CommandFor(NodeId broker, RoundStep reported) const {
   const auto found = members_.find(broker);
   if (found == members_.end()) {
-    // A broker that was too late must not stay paused until its limit.
+    // This broker is no longer part of the round, because it was too late. If it has paused its coordinators,
+    // send it an idle command, so that it resumes them before its time limit.
     if (reported == RoundStep::kPause || reported == RoundStep::kSample) return RoundCommand();
     return std::nullopt;
   }
@@ -112,7 +115,8 @@ void Round::EndStep(env::MonotonicTime now) {
     return Begin(kPrepare, now + kResponseLimit);
   }
   std::erase_if(members_, missed);
-  // The deadlines leave a fifth of the limit, in which the command to resume must reach the brokers.
+  // The steps kPause and kSample each get two fifths of the allowed pause. The last fifth is left for the
+  // command to resume to reach the brokers.
   const absl::Duration two_fifths = absl::Milliseconds(kPauseLimitsMs[attempt_]) * 2 / 5;
   switch (command_.step) {
     case kPrepare:
@@ -159,7 +163,8 @@ void Round::BeginUpload(metadata::ImagePtr image, int64_t catalog_sequence, env:
   Advance(now);
 }
 
-// A producer id never moves to another shard, so it does not matter which broker has listed it, or when.
+// A producer id always belongs to the same partition of __transaction_state. It therefore does not matter
+// which broker has listed a producer, or at which time.
 std::set<ProducerId> Round::KnownProducers() const {
   std::set<ProducerId> known = committing_;
   for (const auto& [broker, member] : members_) {
@@ -191,7 +196,9 @@ std::map<PartitionId, StaleCause> Round::FindStale() const {
     for (const StalePartition& entry : member.last.stale) {
       if (LedBy(*image_, broker, entry.partition) == nullptr) continue;
       stale.emplace(entry.partition, entry.cause);
-      // A restore that has ended since the cut may have imported its offsets after the cut.
+      // The broker's cause kRestoring overrides any other. Even if the topic's restore has ended since the
+      // offsets were sampled, it may have imported the groups' offsets after that, so the restore point could
+      // lack them.
       if (entry.cause == StaleCause::kRestoring) stale[entry.partition] = entry.cause;
     }
     for (const PartitionProducers& entry : member.last.transactions) {
@@ -222,7 +229,9 @@ void Round::Finish(RoundCommit& result) {
   }
   for (const auto& [partition, cause] : stale) result.point.stale.push_back({partition, cause});
 
-  // A slow store needs a longer limit. A slow broker must not get one at the expense of the others.
+  // Adjust the time limit for the uploads of the next round. If uploads are unfinished and no partition's new
+  // records were covered, the store is slow, and the limit is doubled. If some partitions were covered, the
+  // limit returns to its minimum, so that one slow broker does not delay the restore points of the others.
   const bool unfinished =
       std::ranges::count(result.point.stale, StaleCause::kUploading, &StalePartition::cause) > 0;
   if (uploads_were_quick_ || (unfinished && protects_new_records)) {

@@ -16,7 +16,8 @@ namespace {
 
 constexpr absl::Duration kMaxPollWait = absl::Seconds(5);
 constexpr absl::Duration kIdlePointInterval = absl::Minutes(1);
-// A point has every record that was committed this long before its time.
+// A round is abandoned if its sampled offsets are older than this when the restore point gets its time. A
+// restore point therefore has every record that was committed at least this long before its time.
 constexpr absl::Duration kMaxSampleAge = absl::Seconds(5);
 constexpr absl::Duration kJournalCheckInterval = absl::Milliseconds(500);
 
@@ -39,7 +40,7 @@ void LogCoverage(const RestorePoint& point, const metadata::MetadataImage& image
 
 env::Task<std::string> RoundLeader::Serve(std::string request) {
   const env::RunningTasks::Hold hold = running_.Take();
-  // A broker whose report is unreadable waits like one that is not invited.
+  // If the report cannot be decoded, the broker is treated like one that takes no part in the round.
   RoundReport report = DecodeRoundReport(request).value_or(RoundReport());
   const NodeId broker = report.broker;
   const RoundStep reported = report.step;
@@ -47,7 +48,8 @@ env::Task<std::string> RoundLeader::Serve(std::string request) {
   const env::MonotonicTime deadline = env_.clock.Now() + kMaxPollWait;
   if (round_ && round_->OnReport(std::move(report), env_.clock.Now())) NotifyChange();
   std::optional<RoundCommand> command;
-  // The end of a round also ends the poll, so that the brokers' metrics are current.
+  // Wait for the broker's next command. The request is also answered when a round ends, so that the broker's
+  // metrics get the new status at once.
   for (const int64_t ended = ended_rounds_; active_;) {
     if (round_) command = round_->CommandFor(broker, reported);
     if (command || ended != ended_rounds_ || env_.clock.Now() >= deadline) break;
@@ -112,11 +114,13 @@ env::Task<std::string_view> RoundLeader::RunRound(const Catalog& catalog) {
   co_await AwaitBrokers();
   if (!active_) co_return kNoController;
   if (!round_->has_members()) co_return round_->retried() ? kPauseExpired : kNoBrokers;
-  // Once this record is committed, the image shows every election that has preceded a sample.
+  // Commit a no-op to the metadata log. Afterwards, the image includes every leader election that happened
+  // before the brokers sampled their offsets.
   const StatusOr<Offset> confirmed = co_await log_.Write(&DecideNoOp);
   if (!confirmed.ok()) co_return kNoController;
   RoundCommit commit{.catalog_sequence = catalog.sequence, .image = log_.cache().Current()};
-  // The clock is read last, so that nothing in the point is newer than its time.
+  // The clock is read after the offsets and the metadata, so that nothing in the restore point is newer than
+  // its time.
   commit.point.time_ms = env_.clock.WallTimeMs();
   if (env_.clock.Now() - round_->paused_at() > kMaxSampleAge) co_return kControllerSlow;
 
@@ -181,7 +185,9 @@ env::Task<Status> RoundLeader::Commit(RoundCommit commit, const Catalog& catalog
   const bool repeats = last != nullptr && commit.changes.empty() && commit.point.metadata == last->metadata &&
                        commit.point.committing == last->committing && commit.point.stale == last->stale;
   const env::MonotonicTime now = env_.clock.Now();
-  // Only a commit starts the repair of an unusable pack, and only a new point shows that a repair has ended.
+  // If the last restore point is affected by damage, commit a new one even if nothing has changed. Only such
+  // a commit makes the leaders replace an unusable pack, and only a new restore point shows that the repair
+  // has ended.
   const bool broken = journal_.Restorable().value_or(RestorablePeriod()).last.broken;
   if (repeats && !broken && now < idle_point_due_) co_return OkStatus();
   const metadata::ImagePtr image = commit.image;

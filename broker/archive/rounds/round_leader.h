@@ -47,13 +47,16 @@ class RoundLeader : public metadata::QuorumListener {
   };
 
   env::Task<void> Loop(env::RunningTasks::Hold);
-  // Runs `round_`, and returns the reason why it has made no point, or an empty string.
+  // Runs `round_`. Returns an empty string on success, and otherwise the reason why no restore point was
+  // made.
   env::Task<std::string_view> RunRound(const Catalog& catalog);
   // Advances `round_` until it has no deadline, or this node is no longer active.
   env::Task<void> AwaitBrokers();
-  // Makes `stored_` describe `image`, and uploads a pack if the archived form has changed.
+  // Makes `stored_` describe the metadata in `image`. It uploads the encoded metadata as a new pack, unless
+  // the bytes equal those of the previous upload.
   env::Task<Status> StoreMetadata(metadata::ImagePtr image, int64_t sequence);
-  // Skips a point that only repeats the last one of `catalog`, unless that is almost a minute old.
+  // Commits the restore point. The commit is skipped if nothing has changed since the last restore point in
+  // `catalog`, unless that one is almost a minute old or is affected by damage.
   env::Task<Status> Commit(RoundCommit commit, const Catalog& catalog);
   env::Task<void> WaitForChange(env::MonotonicTime deadline);
   void NotifyChange();
@@ -71,7 +74,8 @@ class RoundLeader : public metadata::QuorumListener {
   RoundStatus status_;
   int64_t ended_rounds_ = 0;
   std::optional<StoredMetadata> stored_;
-  // The last report of each broker counts while it is absent.
+  // The default retention that each broker has last reported. An entry stays in effect while its broker is
+  // down.
   std::map<NodeId, RetentionDefaults> retention_;
   env::MonotonicTime idle_point_due_;
   std::shared_ptr<env::StopSignal> changed_ = std::make_shared<env::StopSignal>();

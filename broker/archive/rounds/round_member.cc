@@ -13,11 +13,13 @@ namespace {
 
 using coordinator::ProducerSelection;
 
-// It is short enough to reach a new controller before its first round gives up on this broker.
+// After a failed poll, the broker waits this long before it polls again. The delay is short enough for the
+// broker to reach a new controller before that controller's first round gives up on it.
 constexpr absl::Duration kRejoinDelay = absl::Milliseconds(500);
 
-// Each step must directly follow its predecessor. A repeated pause, for example, could have other samples than
-// those that the controller has received.
+// Returns true if the broker may perform `command` after the step that it has reported in `last`. No step may
+// be skipped or repeated. If the broker paused twice, for example, its second samples could differ from those
+// that the controller has received.
 bool MayFollow(const RoundReport& last, const RoundCommand& command) {
   if (command.step <= RoundStep::kPrepare) return true;
   return !last.failed && command.cut == last.cut &&
@@ -51,7 +53,8 @@ env::Task<void> RoundMember::Loop(env::RunningTasks::Hold) {
     parts_.metrics.Update(command->status);
     report = {broker_, process, command->step, command->cut, !MayFollow(report, *command)};
     co_await Perform(*command, &report);
-    // A node that is not the active controller responds at once.
+    // A node that is not the active controller responds at once, so wait before the next poll to avoid a busy
+    // loop.
     if (command->step == RoundStep::kIdle && command->status.problem == kNoController)
       co_await stop_.SleepFor(kRejoinDelay);
   }
@@ -117,8 +120,10 @@ env::Task<void> RoundMember::Upload(const RoundCommand& command, RoundReport* re
   if (digest != command.leadership_digest) report->sampled = std::move(cut.sampled);
 }
 
-// A transaction that was open during the cut is either still open, or has its marker above the previous cut.
-// The log does not remember where the markers are, so all transactional producers of a changed log count.
+// Lists the producers that may have had an open transaction in each partition while its offset was sampled.
+// Such a transaction is either still open, or its marker was written after the partition's previous backup.
+// The log does not remember where the markers are. If a log has changed since its previous backup, all its
+// transactional producers are therefore listed.
 env::Task<void> RoundMember::ListTransactions(const std::vector<LedPartition>& sampled, RoundReport* report) {
   const std::shared_ptr<const Catalog> catalog = parts_.catalog.Current();
   DOHLE_CHECK(catalog != nullptr);

@@ -1,5 +1,5 @@
-// RoundMember is a broker's end of the rounds. It polls the active controller, and performs its commands.
-// The methods must run on the first executor.
+// RoundMember performs a broker's part in the periodic rounds of the backup. It polls the active controller
+// for commands, performs them, and reports the results. The methods must run on the first executor.
 #pragma once
 
 #include <functional>
@@ -32,7 +32,8 @@ class RoundMember {
     const replica::PartitionRegistry& partitions;
     BackupMetrics& metrics;
     std::function<RetentionDefaults()> retention = nullptr;  // It may be null.
-    // Runs before changes are reported, and makes the step fail if it returns an error. It may be null.
+    // A hook that runs before the changes of backups are reported to the controller. If it returns an error,
+    // the upload step is reported as failed. It may be null.
     std::function<env::Task<Status>(const std::vector<BackupChange>&)> before_changes = nullptr;
   };
 
@@ -56,7 +57,8 @@ class RoundMember {
   env::Task<void> Upload(const RoundCommand& command, RoundReport* report);
   // Fills `report->transactions` for the partitions in `sampled`.
   env::Task<void> ListTransactions(const std::vector<LedPartition>& sampled, RoundReport* report);
-  // Returns true if a pause has lasted until this call.
+  // Resumes the coordinators. Returns true if they were paused, and the pause had not yet reached its time
+  // limit.
   bool EndPause();
 
   const NodeId broker_;

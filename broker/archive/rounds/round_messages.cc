@@ -4,7 +4,8 @@
 
 namespace dohle::archive {
 
-// The codecs find these overloads through their own namespace, so an anonymous one would hide them.
+// These overloads are static instead of being in an anonymous namespace, where the codecs' argument-dependent
+// lookup would not find them.
 static void Fields(auto& codec, MaybeConst<coordinator::ShardProducers> auto& shard) {
   codec(shard.shard, shard.leader_epoch, shard.producers);
 }
@@ -33,7 +34,8 @@ static void Fields(auto& codec, MaybeConst<RoundReport> auto& report) {
 uint64_t Digest(const LedPartition& led) {
   uint64_t hash = metadata::PersistentHash()(led.partition.topic_id);
   for (const int32_t value : {led.partition.index.value(), led.leader_epoch.value()}) {
-    // This is the mixing function of SplitMix64. Without it, two differences could cancel out in a sum.
+    // This is the mixing function of SplitMix64. The callers add up the digests of many partitions, and
+    // without the mixing, changes of two partitions could cancel out in that sum.
     hash += static_cast<uint32_t>(value);
     hash = (hash ^ (hash >> 30)) * 0xbf58476d1ce4e5b9;
     hash = (hash ^ (hash >> 27)) * 0x94d049bb133111eb;
@@ -51,7 +53,8 @@ StatusOr<RoundCommand> DecodeRoundCommand(std::string_view bytes) {
 
 StatusOr<RoundReport> DecodeRoundReport(std::string_view bytes) {
   DOHLE_ASSIGN_OR_RETURN(RoundReport report, DecodeMessage<RoundReport>(bytes));
-  // A cause from a later release must not make the journal unreadable for this one.
+  // Replace a cause that only a later release knows. It would be stored in the journal, which this release
+  // could then no longer read.
   for (StalePartition& stale : report.stale) {
     if (static_cast<size_t>(stale.cause) >= std::size(kStaleCauseNames)) stale.cause = StaleCause::kUploading;
   }

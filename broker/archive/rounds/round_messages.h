@@ -1,5 +1,6 @@
-// The messages of the rounds. Each request of a broker reports the step that it has just performed, and waits
-// at the active controller for the next command. The functions are pure.
+// The messages between the brokers and the active controller during a round of the backup. A broker sends a
+// RoundReport about the step that it has just performed. The controller holds that request until it has the
+// broker's next RoundCommand. The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -16,14 +17,15 @@
 
 namespace dohle::archive {
 
-// The steps of a cut, in their order. All steps except kPause and kSample end a pause.
+// The steps of a backup round, in their order. A broker's coordinators are paused during kPause and kSample.
+// A command with any other step resumes them.
 enum class RoundStep : int8_t {
   kIdle,     // The broker takes no part in a cut.
-  kPrepare,  // It shows that it is responsive, so that no pause waits for a dead broker.
-  kPause,    // It pauses its coordinators, and samples their state.
-  kSample,   // It samples its other partitions.
-  kResume,   // It confirms that its pause has lasted until now.
-  kUpload,   // It uploads the records up to the cut.
+  kPrepare,  // The broker shows that it is responsive, so that the others do not pause for a dead one.
+  kPause,    // The broker pauses its coordinators, and samples their state.
+  kSample,   // The broker samples the high watermarks of its other partitions.
+  kResume,   // The broker resumes its coordinators, and confirms that the pause had not expired.
+  kUpload,   // The broker uploads the records up to the sampled offsets.
 };
 
 // The names of the causes in metrics and in the log, in the order of their values.
@@ -33,7 +35,8 @@ inline constexpr std::string_view kStaleCauseNames[] = {"Offline",   "LeaderChan
 
 inline std::string_view Name(StaleCause cause) { return kStaleCauseNames[static_cast<int>(cause)]; }
 
-// The reasons why a round makes no point at all. They are labels of a metric, which the runbook explains.
+// The reasons why a backup round creates no restore point at all. They are label values of a metric, which
+// the runbook explains.
 inline constexpr std::string_view kNoController = "NoController";
 inline constexpr std::string_view kControllerWithoutBackup = "ControllerWithoutBackup";
 inline constexpr std::string_view kControllerSlow = "ControllerSlow";
@@ -44,7 +47,7 @@ inline constexpr std::string_view kCommitFailed = "CommitFailed";
 
 // The controller sends this with every command, for the broker's metrics.
 struct RoundStatus {
-  std::string problem;  // The reason why the last round has made no point at all, if there is one.
+  std::string problem;  // The reason why the last round has created no restore point, or an empty string.
   std::optional<RestorablePeriod> period;  // It is absent until the controller has loaded the journal.
 };
 
@@ -55,12 +58,13 @@ struct RoundCommand {
   RoundStatus status;
 
   // The following fields belong to kUpload.
-  int64_t catalog_sequence = -1;      // The broker's catalog must have reached this commit.
-  uint64_t leadership_digest = 0;     // The sum of Digest() over the partitions that the broker leads.
-  bool transactions_unknown = false;  // True if the cut lacks a shard of the transaction coordinator.
+  int64_t catalog_sequence = -1;   // The broker's catalog must have reached this commit.
+  uint64_t leadership_digest = 0;  // The sum of Digest() over the partitions that the broker leads.
+  // True if the coordinator of at least one partition of __transaction_state has not reported in this round.
+  bool transactions_unknown = false;
 };
 
-// The producers whose transaction may have been open in a partition while the cut was taken.
+// The producers that may have had an open transaction in a partition while the brokers sampled their offsets.
 struct PartitionProducers {
   PartitionId partition;
   std::vector<ProducerId> producers;
@@ -72,12 +76,16 @@ struct RoundReport {
   RoundStep step = RoundStep::kIdle;
   uint64_t cut = 0;
   bool failed = false;  // True if the pause has expired, a step was missed, or the catalog is unavailable.
-  // After kPause, these are the committing producers. After kUpload, they are all producers if the command
-  // had `transactions_unknown`.
+  // The producers of each partition of __transaction_state that this broker coordinates. The report of kPause
+  // lists the producers whose transaction is being committed. The report of kUpload lists all producers, but
+  // only if the command had `transactions_unknown`.
   std::vector<coordinator::ShardProducers> shards;
 
-  // The following fields belong to kUpload.
-  std::optional<std::vector<LedPartition>> sampled;  // It is absent if it matches the command's digest.
+  // The following four fields are only set in the report of kUpload.
+  //
+  // The partitions that the broker led when it sampled their offsets. To keep the report small, the list is
+  // omitted if it matches RoundCommand::leadership_digest.
+  std::optional<std::vector<LedPartition>> sampled;
   std::vector<BackupChange> changes;
   std::vector<StalePartition> stale;
   std::vector<PartitionProducers> transactions;  // It is empty without `transactions_unknown`.
