@@ -23,12 +23,14 @@ namespace {
 
 constexpr int64_t kMaxPointGapMs = 120'000;
 constexpr int64_t kMaxFallbackMs = 60'000;
-// The limits of the search for a point that can replace a damaged one.
+// These constants limit the search for a restore point to recommend in place of a damaged one.
 constexpr int kMaxSearchRounds = 16;
 constexpr size_t kMaxSearchedPacks = 256;
 constexpr uint64_t kMaxSearchedBytes = uint64_t{256} << 20;
 constexpr size_t kParallelSearches = 8;
-// A point stays incomplete if more than this would have to be read to prove that its objects have been restored.
+// Before it selects a restore point with recorded damage, Select() reads the unusable objects again to see
+// whether they have been recovered. If they exceed these limits, they are not read, and the restore point
+// counts as incomplete.
 constexpr size_t kMaxRecheckedObjects = 1024;
 constexpr uint64_t kMaxRecheckedBytes = uint64_t{4} << 30;
 
@@ -42,7 +44,9 @@ bool HasResetBetween(const Window& window, const PointSummary& earlier, const Po
   });
 }
 
-// Returns whether a cluster restore has removed `point` from the past of the commit `seen_from`.
+// When a cluster is restored to an earlier time, the restore points between that time and the restore are no
+// longer part of its history. Returns true if that has happened to `point`, as seen from the commit
+// `seen_from`.
 bool IsUndone(const Window& window, const PointSummary& point, int64_t seen_from) {
   for (auto reset = window.resets.rbegin(); reset != window.resets.rend(); ++reset) {
     if (reset->sequence > seen_from) continue;
@@ -52,7 +56,8 @@ bool IsUndone(const Window& window, const PointSummary& point, int64_t seen_from
   return false;
 }
 
-// Finds the topics that have had one name. The empty name stands for the cluster, which all points have.
+// Finds out which topic id a name had at each restore point. The id changes if the topic is deleted and
+// created again. The empty name stands for the whole cluster, and matches every restore point.
 class NamedTopic {
  public:
   NamedTopic(const History& history, std::string_view name) : lives_(1) {
@@ -91,9 +96,12 @@ int64_t SequenceBefore(const std::set<std::string>& keys, int64_t intact) {
   return intact;
 }
 
-// Returns the keys of the unusable ones among the newest packs of a point. Damage often hits the objects of one period,
-// and the neighbours of a damaged point need packs of that period which the point itself no longer needs. Returns an
-// error of the store if that has prevented a check.
+// Verifies the newest packs of the restore point in `catalog`, and returns the keys of the unusable ones.
+// Returns the error of the store if that has prevented a check.
+//
+// This is done before a restore point is recommended in place of a damaged one. Damage often hits all objects
+// from one period, and a nearby restore point can need other packs from that period than the damaged one
+// does.
 env::Task<StatusOr<std::set<std::string>>> FindUnusablePacks(object_store::ObjectStore& store,
                                                              const Catalog& catalog) {
   std::vector<StoredObject> packs = NeededObjects(catalog, std::nullopt);
@@ -119,11 +127,13 @@ env::Task<StatusOr<std::set<std::string>>> FindUnusablePacks(object_store::Objec
   co_return unusable;
 }
 
-// Finds out whether unusable objects have been restored. The journal lacks that fact, because a point never changes, and
-// because a lost cluster no longer updates Catalog::unusable.
+// Finds out whether an administrator has recovered the objects that the journal lists as unusable. The
+// journal may not show that. A committed restore point never changes, and if the cluster is lost, no
+// controller updates Catalog::unusable.
 struct RestoredObjectCheck {
-  // Returns true if `selected` has lacked nothing but objects, and all of them are intact now. Without `whole_cluster`,
-  // only the chunks of its stale partitions count.
+  // Returns true if the only defect of the restore point `selected` was unusable objects, and all of them are
+  // intact now. If `whole_cluster` is false, only the chunks of the partitions in `selected.stale` are
+  // checked.
   env::Task<StatusOr<bool>> IsCompleteAgain(const SelectedPoint& selected, bool whole_cluster) {
     std::set<PartitionId> partitions;
     for (const StalePartition& stale : selected.stale) {
@@ -131,7 +141,8 @@ struct RestoredObjectCheck {
       partitions.insert(stale.partition);
     }
     if (known_damage == KnownDamage::kIgnore) co_return true;
-    // The controller has verified each object that it has removed from the list.
+    // If the newest catalog lists no unusable objects, nothing needs to be read. The controller has verified
+    // each object before removing it from that list.
     if (newest.unusable == nullptr) co_return true;
     std::vector<const StoredObject*> objects;
     uint64_t bytes = 0;
@@ -169,7 +180,8 @@ struct RestoredObjectCheck {
   object_store::ObjectStore& store;
   const Catalog& newest;
   KnownDamage known_damage;
-  std::string advice;  // Explains how to repair the rejected point that lacks only objects, if any.
+  // If a restore point was rejected only because of unusable objects, this explains how to recover them.
+  std::string advice;
 };
 
 // Makes one attempt to read `range` into `bytes`.
@@ -185,8 +197,10 @@ env::Task<ObjectVerdict> TryPackRange(object_store::ObjectStore& store, PackRang
   co_return ObjectVerdict{DataLossError("The object {} does not match its checksum.", key), crc};
 }
 
-// Runs `search` for objects that are newer than the commit `last`, in a journal whose owner may be running. Returns
-// `if_continued` if later commits explain them.
+// Runs `search`, which fails with kDataLoss if the bucket has objects that are newer than the commit `last`.
+// Such objects usually prove that commits were lost. But the owner of the archive may be running, and may
+// simply have continued the journal. If the commit after `last` exists by now, the function therefore returns
+// `if_continued`.
 env::Task<Status> CheckJournalEndsAt(object_store::ObjectStore& store, int64_t last, env::Task<Status> search,
                                      Status if_continued) {
   const Status checked = co_await std::move(search);
@@ -201,7 +215,8 @@ env::Task<Status> CheckJournalEndsAt(object_store::ObjectStore& store, int64_t l
 env::Task<StatusOr<History>> History::Open(object_store::ObjectStore& store, env::BlockingPool* pool) {
   History history;
   DOHLE_CO_ASSIGN_OR_RETURN(LoadedJournal loaded, co_await SalvageJournal(store, pool, history.state_));
-  // A journal that is absent or ends at a checkpoint may have lost all of its commits.
+  // If there is no journal, or no commit follows its last checkpoint, the commits may have been lost. Chunks
+  // or packs that are newer than the journal would reveal that.
   if (loaded.damage.ok() && loaded.last_commits.empty()) {
     const int64_t last = loaded.state.last.sequence;
     loaded.damage =
@@ -286,7 +301,8 @@ StatusOr<PointSummary> History::Locate(const PointQuery& query) const {
     if (query.point) {
       if (point.sequence == *query.point) found = &point;
     } else if (query.time_ms) {
-      // The times are out of order if a controller had a wrong clock.
+      // Compare the times, and do not just take the last match. The restore points are not sorted by time if
+      // a controller had a wrong clock.
       if (point.time_ms <= *query.time_ms && (found == nullptr || point.time_ms >= found->time_ms))
         found = &point;
     } else if (named.At(point) && (found == nullptr || !is_undone(point) || is_undone(*found))) {
@@ -294,7 +310,8 @@ StatusOr<PointSummary> History::Locate(const PointQuery& query) const {
     }
   }
   const int64_t time_ms = query.time_ms.value_or(query.now_ms);
-  // A better match may be among the unreadable commits.
+  // If the end of the journal is unreadable, fail any query that reaches beyond the last readable restore
+  // point. A better match may be among the unreadable commits.
   const bool is_past_end =
       points_.empty() || (query.point ? *query.point > state_.last.sequence
                                       : !query.time_ms || time_ms > points_.back().time_ms);
@@ -358,7 +375,8 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
         break;
       if (point->unreplayable) continue;
     }
-    // A cluster falls back to such a point only if it proves to be complete again.
+    // When the whole cluster is restored, an earlier restore point that is marked as incomplete can serve as
+    // a fallback only if the check below finds that its objects are intact again.
     const bool doubtful = point->sequence < located.sequence && query.topic.empty() && !point->complete();
     const StatusOr<JournalObject> commit = co_await ReadEitherCopy(*store_, kCommitPrefix, point->sequence);
     ReportDamage(commit.status(), point->sequence);
@@ -381,7 +399,8 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
       co_return selected;
     }
     if (!partial && !doubtful) partial = std::move(selected);
-    // This point can be repaired. An older one would give up intact records, which only the user may decide.
+    // This restore point lacks only objects that can be recovered, so do not fall back any further. An older
+    // restore point would give up intact records, which only the user may decide.
     if (!recheck.advice.empty()) break;
   }
   if (query.allow_partial && partial) co_return *partial;
@@ -418,7 +437,9 @@ env::Task<Status> History::ExplainDamage(Status error, int64_t point, std::set<s
 env::Task<int64_t> History::EndOfNeed(int64_t point, std::set<std::string> keys) const {
   auto low = std::ranges::upper_bound(points_, point, {}, &PointSummary::sequence);
   auto high = points_.end();
-  // A reset can bring an object back, so the search begins after the last one.
+  // The binary search assumes that an object is never needed again once a restore point has stopped needing
+  // it. A cluster restore that resets the catalog breaks that assumption, so the search begins after the last
+  // reset.
   if (const auto& resets = state_.window.resets; !resets.empty() && resets.back().sequence > point)
     low = std::ranges::upper_bound(points_, resets.back().sequence, {}, &PointSummary::sequence);
   while (low != high) {
@@ -434,8 +455,9 @@ env::Task<int64_t> History::EndOfNeed(int64_t point, std::set<std::string> keys)
   co_return low == points_.end() ? state_.last.sequence + 1 : low->sequence;
 }
 
-// Each candidate costs a replay, so there are only three: the last point before the damage, the first one after the
-// next base, and the latest one.
+// Each candidate must be loaded by replaying the journal, so there are at most three. They are the last
+// restore point before the damage, the first one after the next snapshot of the catalog (base), and the
+// latest one.
 std::vector<PointSummary> History::Candidates(int64_t point, int64_t intact) const {
   int64_t next_base = kEndlessSequence;
   for (const auto& span : state_.window.spans) {

@@ -2,7 +2,8 @@
 // archive may be running. The methods may run on any executor, and may overlap.
 //
 // Besides the errors of the store, the methods return kDataLoss for a missing or damaged object, and
-// kUnauthenticated for a wrong key. The messages name the nearest usable point, if one is known.
+// kUnauthenticated for a wrong encryption key. The error messages name the nearest usable restore point, if
+// one is known.
 #pragma once
 
 #include <cstdint>
@@ -19,28 +20,33 @@
 
 namespace dohle::archive {
 
-// Consecutive points that are all complete or all partial, with no gap of two minutes and no cluster restore
-// between them.
+// A series of consecutive restore points that are either all complete or all partial. A gap of more than two
+// minutes between two restore points, or a cluster restore, begins a new period.
 struct Period {
   PointSummary first;
   PointSummary last;
   int64_t points = 0;
 };
 
-// Determines how the selection of a point treats the objects that the journal lists as unusable.
+// Determines how History::Select() treats the objects that the journal lists as missing or damaged.
 enum class KnownDamage {
-  kRecheck,  // A limited amount of them is read again, since they may have been restored.
-  kAssume,   // They count as unusable, and are not read.
-  kIgnore,   // They count as intact, and are not read. The caller must check them.
+  kRecheck,  // Read them again, up to a limit, because an administrator may have recovered them.
+  kAssume,   // Treat them as unusable without reading them.
+  kIgnore,   // Treat them as intact without reading them. The caller must check them.
 };
 
-// Without `point` and `time_ms`, a query selects the latest point, or the last one that had `topic`. It skips
-// the points that a cluster restore to an earlier time has undone, unless only they have the topic.
+// Describes which restore point History::Select() should choose. If neither `point` nor `time_ms` is set, it
+// chooses the latest restore point, or the last one that contains `topic`. If the cluster was once restored
+// to an earlier time, the restore points from the abandoned period are skipped, unless only they contain the
+// topic.
 struct PointQuery {
-  std::optional<int64_t> point;  // The sequence of exactly one point. It takes precedence over the time.
+  // Selects the restore point with exactly this sequence. It takes precedence over `time_ms`.
+  std::optional<int64_t> point;
   std::optional<int64_t> time_ms;
-  std::string topic;           // If it is empty, all topics are selected.
-  bool group_offsets = false;  // If it is true, the topics of the groups are selected together with `topic`.
+  std::string topic;  // If it is empty, all topics are selected.
+  // If true, the restore point must also cover __consumer_offsets and __share_group_state, and not only
+  // `topic`.
+  bool group_offsets = false;
   bool allow_partial = false;
   KnownDamage known_damage = KnownDamage::kRecheck;
   int64_t now_ms = 0;  // The caller's wall time.
@@ -49,62 +55,78 @@ struct PointQuery {
 struct SelectedPoint {
   RestorePoint point;
   TopicId topic_id;  // The id that PointQuery::topic had at the point.
-  // The stale partitions of the selected topics. The list is empty without `allow_partial`.
+  // The partitions of the selected topics that the restore point does not fully cover. The list can only have
+  // entries if the query has set `allow_partial`.
   std::vector<StalePartition> stale;
 };
 
 class History {
  public:
-  // Reads the newest state of the journal. The object does not see later points. `store` and `pool` must
-  // outlive it. Objects are decoded in `pool` unless that is null. Returns kNotFound if there is no archive.
+  // Reads the newest state of the journal. The returned object does not see restore points that are committed
+  // later. `store` and `pool` must outlive it. The journal is decoded in `pool`, unless that is null. Returns
+  // kNotFound if the store has no archive.
   static env::Task<StatusOr<History>> Open(object_store::ObjectStore& store, env::BlockingPool* pool);
 
   object_store::ObjectStore& store() const { return *store_; }
   // The state names the archive, its owner and the earlier cluster restores.
   const JournalState& state() const { return state_; }
-  // It is an error if the end of the journal is unreadable. The points before the damage remain usable.
+  // Returns an error if the end of the journal is unreadable. The restore points before the damage remain
+  // usable.
   const Status& damage() const { return damage_; }
-  // Returns kDataLoss if a chunk or a pack proves that the newest commits are lost, which damage() misses as long as
-  // earlier ones remain. It lists all chunks and packs.
+  // Checks whether the newest commits of the journal have been deleted. damage() does not notice that as long
+  // as earlier commits remain, because the journal then simply appears to end sooner. The method lists all
+  // chunks and packs, and returns kDataLoss if one of them is newer than the last commit.
   env::Task<Status> CheckNewestCommits() const;
   // These lists are in the order of the sequences, and need no request to the store.
   const std::vector<PointSummary>& points() const { return points_; }
   std::vector<Period> Periods() const;
-  // Returns the topics of all points, including deleted topics, in the order of their last points.
+  // Returns the topics of all restore points, including deleted topics. They are ordered by the last restore
+  // point that contains them.
   std::vector<TopicLife> Topics() const;
 
-  // Makes Select() and Load() call `report`, on their executor, with each point that they cannot replay although the
-  // window does not know that.
+  // Sets a callback for newly found damage. If Select() or Load() cannot read the journal up to a restore
+  // point, and the journal has not recorded that damage yet, they call `report` with the sequence of that
+  // restore point. The call runs on their executor.
   void ReportDamageTo(std::function<void(int64_t point)> report) { report_damage_ = std::move(report); }
 
-  // Takes the last point at or before the time. If that is stale for a selected topic or cannot be replayed, it takes
-  // one from the preceding minute that is usable. Returns kOutOfRange if no point matches the time or the sequence, kNotFound
-  // if the point lacks the topic, and kFailedPrecondition if the point needs `allow_partial`.
-  // It never falls back behind a point that lacks only unusable objects (see KnownDamage).
+  // Chooses the restore point for `query`. For a time, that is the last restore point at or before the time.
+  // If that restore point does not fully cover a selected topic, or cannot be loaded, the method falls back
+  // to a usable one from the preceding minute. It does not fall back if the only defect is unusable objects,
+  // because those can be recovered (see KnownDamage).
+  //
+  // Returns kOutOfRange if no restore point matches the time or the sequence, and kNotFound if the restore
+  // point lacks the topic. Returns kFailedPrecondition if the restore point is partial and the query does not
+  // allow that.
   env::Task<StatusOr<SelectedPoint>> Select(PointQuery query) const;
-  // Returns the catalog at a point, whose `point` is never null, or kOutOfRange if there is no such point.
+  // Returns the catalog as it was at the restore point with the sequence `point`. Its field Catalog::point is
+  // never null. Returns kOutOfRange if there is no such restore point.
   env::Task<StatusOr<Catalog>> Load(int64_t point) const;
-  // `error` has occurred while the chunks and packs in `keys` were read for `point`. Returns it with a further
-  // sentence, which names a nearby point that needs none of these objects and whose newest packs pass a full check.
+  // Adds advice to `error`, which has occurred while the chunks and packs in `keys` were read for the restore
+  // point `point`. The added sentence names a nearby restore point that needs none of these objects, and
+  // whose newest packs pass a full check.
   env::Task<Status> ExplainDamage(Status error, int64_t point, std::set<std::string> keys) const;
-  // Returns a sequence from which on no known point needs any of `keys`, all of which `point` needs. It loads a
-  // logarithmic number of points.
+  // `keys` names objects that the restore point `point` needs. Returns a sequence from which on no known
+  // restore point needs any of them. The method makes a binary search, and loads one restore point in each
+  // step.
   env::Task<int64_t> EndOfNeed(int64_t point, std::set<std::string> keys) const;
 
  private:
   History() = default;
 
-  // Returns the point that `query` asks for, whether or not it is stale.
+  // Returns the restore point that `query` asks for, even if it does not cover all selected partitions.
   StatusOr<PointSummary> Locate(const PointQuery& query) const;
-  // Succeeds if a point that the window calls unreplayable can be loaded nevertheless, because its objects have been
-  // restored. A checkpoint may be deleted during the restore, so it counts only with `allow_partial`.
+  // Tries to load a restore point for which the journal has recorded an unreadable commit or base. That
+  // succeeds if those objects have been recovered since. The replay may begin at an ordinary checkpoint only
+  // with `allow_partial`, because the checkpoint could be deleted during the restore.
   env::Task<Status> TryReplay(int64_t point, bool allow_partial) const;
   void ReportDamage(const Status& error, int64_t point) const;
-  // Adds the complete point that is nearest to `time_ms`, and that has `topic` unless that is empty.
+  // Returns `error` with a further sentence, which names the complete restore point that is nearest to
+  // `time_ms`. Unless `topic` is empty, only the restore points that contain that topic are considered.
   Status WithNearest(const Status& error, int64_t time_ms, const std::string& topic) const;
-  // Returns the complete points that may replace `point`, the nearest one first.
+  // Returns complete restore points that could be used instead of the damaged `point`, the nearest one first.
   std::vector<PointSummary> Candidates(int64_t point, int64_t intact) const;
-  // Implements ExplainDamage(). The points up to the sequence `intact` predate the damaged objects.
+  // Implements ExplainDamage(). The restore points up to the sequence `intact` are older than the damaged
+  // objects.
   env::Task<Status> WithUsable(Status error, int64_t point, int64_t intact, std::set<std::string> keys) const;
 
   object_store::ObjectStore* store_ = nullptr;
@@ -115,7 +137,8 @@ class History {
   std::function<void(int64_t)> report_damage_;
 };
 
-// Returns the chunks and packs that the point of `catalog` needs for its metadata and for `topic`, or for all topics.
+// Returns the chunks and packs that the last restore point of `catalog` needs for the cluster's metadata and
+// for the records of `topic`. Without `topic`, it returns those for all topics.
 std::vector<StoredObject> NeededObjects(const Catalog& catalog, std::optional<TopicId> topic);
 
 // Returns the verified bytes of `range`, or kDataLoss if its pack is missing or damaged.

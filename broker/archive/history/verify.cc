@@ -23,7 +23,8 @@ struct PointCheck {
   env::Task<void> Check(const StoredObject& object) {
     if (!store_error.ok()) co_return;
     const bool full = NeedsFullCheck(object);
-    // A transfer can fail or be damaged although the object is intact.
+    // Retry after errors that do not indicate damage, because a transfer can fail although the object is
+    // intact.
     Status status = (co_await ConfirmObject(store, object, full)).status;
     for (int attempt = 1; attempt < kCheckAttempts && !status.ok() && !IsUnreadable(status); ++attempt)
       status = (co_await ConfirmObject(store, object, full)).status;

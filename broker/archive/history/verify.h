@@ -18,20 +18,22 @@ struct VerifyProgress {
 };
 
 struct VerifyOptions {
-  // A quick check reads the last needed byte of each object, which proves its existence, its size and its
-  // encryption key. A full check compares all needed bytes with their checksums.
+  // If false, the check reads only the last needed byte of each object, which proves that the object exists,
+  // is long enough and can be decrypted. If true, it compares all needed bytes with their checksums.
   bool full = false;
   // If it is true, the objects that the journal lists as unusable always get a full check.
   bool read_known_damage = false;
   std::vector<StoredObject>* suspects = nullptr;        // If it is set, it receives the unusable objects.
   std::optional<TopicId> topic;                         // It limits the check to this topic and the metadata.
   std::function<void(const VerifyProgress&)> progress;  // If it is set, it is called after each object.
-  // If it is set, it receives the keys of the unusable objects, which are then no error.
+  // If this is set, VerifyPoint() adds the keys of the unusable objects to it, and does not fail because of
+  // them.
   std::set<std::string>* unusable = nullptr;
 };
 
-// Checks the point of `catalog`, which comes from History::Load(), and returns the totals. The errors are those
-// of History. They count the unusable objects, and name the first ones.
+// Checks the objects of the restore point in `catalog`, which must come from History::Load(). Returns the
+// number and the size of the checked objects. The errors are those of History. If objects are unusable, the
+// error message gives their number and names the first few.
 env::Task<StatusOr<VerifyProgress>> VerifyPoint(const History& history, Catalog catalog,
                                                 VerifyOptions options);
 

@@ -62,7 +62,9 @@ struct PartitionRefill {
     co_return co_await partition.Inspect(finish);
   }
 
-  // A history that a rollback has ended cannot continue this log. Tiering and the backup replace it later.
+  // After a rollback of the replica and the metadata, the bucket can hold other records than the log in the
+  // same leader epoch. Its later records then do not continue this log, so the refill ignores the bucket.
+  // Tiered storage and the backup replace those records later.
   env::Task<Status> IgnoreEndedHistory() {
     const RefillStep step = PlanRefill(observed, {*source.archived, *source.log, progress.copying});
     if (step.action == RefillStep::Action::kNone || progress.copying) co_return OkStatus();
@@ -73,8 +75,10 @@ struct PartitionRefill {
     co_return OkStatus();
   }
 
-  // A compacted backup lacks tombstones and markers, so the followers behind its gaps must rebuild their logs. They
-  // keep their records if objects were lost, because they may have the last copies.
+  // If the copied backup was compacted, it may lack tombstones and transaction markers. This method records
+  // that in the log's compaction state, so that a follower that is behind the compacted range rebuilds its
+  // log. It records nothing if the refill has skipped lost objects, because the followers may then have the
+  // last copies of those records.
   env::Task<Status> RecordRemovedTombstones() {
     const auto record = [this](const replica::ReplicaAccess& replica) {
       storage::CompactionState state = replica.log.compaction();
@@ -101,7 +105,9 @@ struct PartitionRefill {
       const std::string path = env::JoinPath(replica.log.directory(), kRefillFile);
       if (progress.own_end != kNoOffset || !replica.log.file_system().Exists(path)) return OkStatus();
       DOHLE_ASSIGN_OR_RETURN(const std::string text, replica.log.file_system().ReadFileToString(path));
-      // A log that has grown beyond the offset has been in use since, and its transactions are real.
+      // The file holds the offset at which the interrupted refill would have ended. If the log has grown
+      // beyond that offset, clients have used it since. Its open transactions are then live ones that must
+      // not be ended, so the file is obsolete.
       int64_t end = 0;
       if (absl::SimpleAtoi(text, &end) && Offset(end) < observed.log_end)
         return replica.log.file_system().Remove(path);
@@ -138,7 +144,9 @@ struct PartitionRefill {
     co_return co_await follower.TruncateToDiverging(epoch, end);
   }
 
-  // The checkpoints must describe a truncation before the log grows again, or a crash would hide lost records.
+  // Writes the checkpoint files if the log was truncated since they were last written. That must happen
+  // before the log grows again. After a crash, the outdated checkpoints could otherwise hide that records
+  // were lost.
   env::Task<Status> WriteCheckpoints() {
     const uint64_t token = follower.pending_checkpoint_token();
     if (token == 0 || !options.write_checkpoints) co_return OkStatus();
@@ -148,19 +156,23 @@ struct PartitionRefill {
     co_return OkStatus();
   }
 
-  // A broker with the wrong bucket or without the encryption keys would find every object unusable.
+  // Returns true if this broker can read the journal's last commit. That is checked before an object is given
+  // up, because a broker with the wrong bucket or without the encryption keys would find every object
+  // unusable.
   env::Task<bool> CanReadJournal() {
     const StatusOr<JournalObject> commit =
         co_await ReadEitherCopy(downloads.store, kCommitPrefix, last_commit);
     co_return commit.ok();
   }
 
-  // Returns true if `error` names an object for which the refill waits no longer.
+  // Counts a failed download. Returns true if `error` is about an object that has been unusable for so long
+  // that the refill gives it up.
   env::Task<bool> IsLost(Status error) {
     const std::optional<std::string> key = UnusableObjectOf(error);
     if (!key || progress.lost_objects.contains(*key)) co_return key.has_value();
     if (*key != progress.failing_object) {
-      // Objects that are lost together share one wait.
+      // Restart the timer only if the previous failing object was not given up. If many objects are lost
+      // together, the refill thus waits once, and not once for each object.
       if (!progress.lost_objects.contains(progress.failing_object)) progress.failing_since = clock.Now();
       progress.failing_object = *key;
       progress.failures = 0;
@@ -194,7 +206,9 @@ struct PartitionRefill {
     storage::RemotePrefix prefix{start, end};
     prefix.epochs = storage::EpochsBetween(source.archived->epochs, start, end);
     if (footer && footer->end_offset == end) prefix.producer_snapshot = std::move(footer->producer_snapshot);
-    // The local records may be the last copy of a chunk whose loss has not been detected yet.
+    // The log is about to start after the chunks, which discards its local records. Verify the chunks that
+    // cover those records first. If one of them is unusable, the local records may be the last copy, and are
+    // set aside instead.
     bool keeps_local = options.archive_is_damaged || !footer;
     for (Offset next = std::max(start, observed.local_start); !keeps_local && next < observed.log_end;) {
       const Chunk* chunk = source.archived->Find(next);
@@ -209,7 +223,8 @@ struct PartitionRefill {
     co_return co_await WriteCheckpoints();
   }
 
-  // Empties the log. Its records are set aside unless the whole backup has proved readable.
+  // Empties the log, so that the backup can be copied from its start. The local records are deleted only if
+  // the whole backup can be read. If an object of the backup is lost, they are set aside.
   env::Task<Status> Rebuild() {
     BackupReader reader(downloads, source, source.log->chunks_end);
     StatusOr<std::string_view> batches = co_await reader.Next();
@@ -223,8 +238,9 @@ struct PartitionRefill {
     co_return co_await follower.RestartAt(epoch, Offset(0));
   }
 
-  // The backup supplies the tombstones that a short log has missed. A rebuild would wait for ever, because the other
-  // replicas copy this one.
+  // A log that is too short to have seen all tombstones can be marked for a rebuild from another replica.
+  // This method clears that mark, because the backup supplies the missing records. The rebuild would wait
+  // forever, because this replica is the leader that the others copy.
   env::Task<Status> CancelRebuildOfShortLog() {
     const auto cancel = [](const replica::ReplicaAccess& replica) -> Status {
       storage::CompactionState state = replica.log.compaction();
@@ -238,7 +254,8 @@ struct PartitionRefill {
   env::Task<Status> CopyBackup() {
     DOHLE_CO_RETURN_IF_ERROR(co_await CancelRebuildOfShortLog());
     progress.copying = true;
-    // This removes an epoch without records, which would hide the older epochs of the copied batches.
+    // Truncating at the log end removes no records, but it removes a last leader epoch that has no records.
+    // That epoch would hide the older epochs of the batches that are about to be copied.
     DOHLE_CO_RETURN_IF_ERROR(co_await Truncate(tail.end));
     while (tail.end < source.log->end_offset) {
       const Status copied = co_await CopyBatches();
@@ -265,7 +282,8 @@ struct PartitionRefill {
 
   // Moves the log end, if necessary, so that the backup's batch at the offset `next` can be appended.
   env::Task<Status> AlignWith(Offset next) {
-    // The log start offset can be within the first batch.
+    // If the log has no records of the backup yet, make it start at the first batch. That batch can begin
+    // below the backup's start offset.
     const Offset base = std::min(source.log->start_offset, next);
     if (tail.end <= source.log->start_offset && tail.end != base) {
       DOHLE_CO_RETURN_IF_ERROR(co_await follower.RestartAt(epoch, base));
@@ -277,13 +295,16 @@ struct PartitionRefill {
     co_return OkStatus();
   }
 
-  // Leaves the offsets of the lost object at the log end empty, so that they are not used again.
+  // Skips the lost object that holds the next records to copy. Its offsets are filled with empty batches, so
+  // that they are never assigned to other records.
   env::Task<Status> SkipObject() {
     const BackupLog& backup = *source.log;
     DOHLE_CO_RETURN_IF_ERROR(co_await AlignWith(std::max(tail.end, backup.start_offset)));
     DOHLE_CO_ASSIGN_OR_RETURN(const OpenTransactions open, co_await FindOpenTransactions());
     BackupLog gap{.end_offset = ObjectEnd(tail.end), .epochs = backup.epochs};
-    // The object may have held abort markers. Without them, a later commit would expose the aborted records.
+    // The lost object may have held abort markers. Without them, a later commit of the same producer would
+    // expose the aborted records, so all open transactions are aborted here. Each marker needs an offset, so
+    // the gap is extended over further objects until all markers fit.
     while (gap.end_offset - tail.end < std::ssize(open) && gap.end_offset < backup.end_offset)
       gap.end_offset = ObjectEnd(gap.end_offset);
     DOHLE_CHECK(tail.end < gap.end_offset);
@@ -312,7 +333,8 @@ struct PartitionRefill {
                                           : std::min(extent->end_offset, backup.end_offset);
   }
 
-  // Appends `batches` as TakeAppend() returns them for `range`.
+  // Appends `batches`, and fills the gaps between their offsets with empty batches. If `batches` is empty, it
+  // fills the gap up to the end offset of `range` instead.
   env::Task<Status> AppendWithGaps(std::string_view batches, const BackupLog& range) {
     const int32_t max_bytes = std::min(
         {kMaxRefillAppendBytes, observed.config->segment_bytes, observed.config->tiered_segment_bytes});
@@ -328,7 +350,9 @@ struct PartitionRefill {
   env::Task<Status> Append(std::string_view batches, Offset end, Offset high_watermark, Offset log_start) {
     DOHLE_CO_RETURN_IF_ERROR(co_await WriteCheckpoints());
     const std::span<const char> bytes(batches.data(), batches.size());
-    // A follower can stop at a change of the epoch, and it skips the batches that it already has.
+    // One call may append only some of the batches, because a follower can stop where the leader epoch
+    // changes. Repeating the call with the same bytes is safe, because it skips the batches that the log
+    // already has.
     for (Offset reached = kNoOffset; reached < end;) {
       DOHLE_CO_RETURN_IF_ERROR(
           co_await follower.Append(epoch, bytes, high_watermark, log_start, clock.WallTimeMs()));
@@ -352,7 +376,9 @@ struct PartitionRefill {
     co_return open;
   }
 
-  // Returns the sorted producers whose open transaction was decided to commit at the cut that ends the backup.
+  // Returns the sorted ids of the producers whose transaction is open at the end of the backup, although its
+  // coordinator had already decided to commit it. They come from the restore point that last changed the
+  // backup. The result is empty unless the log ends exactly where the backup does.
   env::Task<StatusOr<std::vector<ProducerId>>> FindCommitting() {
     std::vector<ProducerId> committing;
     if (source.log->sequence < 0 || source.log->end_offset != observed.log_end || !progress.skipped.empty())
@@ -371,7 +397,8 @@ struct PartitionRefill {
   }
 
   env::Task<Status> EndTransactions() {
-    // The link copies the real markers, and needs their offsets.
+    // A mirror topic gets no markers here. Its cluster link copies the real markers from the source cluster,
+    // and needs the next offsets for them.
     if (observed.config->mirrored()) co_return OkStatus();
     DOHLE_CO_ASSIGN_OR_RETURN(const OpenTransactions open, co_await FindOpenTransactions());
     if (open.empty()) co_return OkStatus();
@@ -384,7 +411,8 @@ struct PartitionRefill {
     Offset end = observed.log_end;
     for (const storage::ProducerDescription& producer : open) {
       bool commit = std::ranges::binary_search(committing, producer.producer_id);
-      // A chunk is uploaded only after its transactions have ended, and its footer lists the aborted ones.
+      // If the transaction began in a chunk, the chunk's footer shows its outcome. A chunk is uploaded only
+      // after all its transactions have ended, and the footer lists the aborted ones.
       const Offset first = producer.current_transaction_first_offset;
       if (chunks.start_offset <= first && first < chunks_end) {
         DOHLE_CO_ASSIGN_OR_RETURN(const std::optional<ChunkFooter> footer,
@@ -395,7 +423,8 @@ struct PartitionRefill {
         };
         commit = footer && std::ranges::none_of(footer->aborted, aborts);
       }
-      // A returning replica can have other records at these offsets, so the markers need the new epoch.
+      // The markers get the new leader epoch. A replica that returns later can have other records at these
+      // offsets, and only a different epoch makes it truncate them.
       markers += MarkerFor(producer, commit, end, epoch, clock.WallTimeMs());
       ++end;
     }

@@ -1,9 +1,13 @@
-// Appends the records that only the bucket has to one replica. The replica follows replica::kArchiveLeader, so records
-// are appended and set aside by the same rules as on any follower.
+// Performs the refill of one partition. After an unclean election, the bucket can have committed records that
+// the new leader lacks, and the refill appends them to the leader's log. Meanwhile the replica acts as a
+// follower of the pseudo-leader replica::kArchiveLeader, so records are appended and set aside by the same
+// rules as on any follower.
 //
-// If the log needed records, those after the end of the copy are lost, and so are their markers:
-// - An open transaction is committed if the bucket proves that outcome, and is otherwise aborted.
-// - The leader forgets the idle producers. Their next sequence numbers would otherwise be fatal for some clients.
+// If the log lacked records, it may also have lost records that were never uploaded, including transaction
+// markers. The refill therefore ends with two more steps:
+// - Each open transaction is committed if the bucket proves that outcome, and is otherwise aborted.
+// - The leader forgets the idle producers. Their next batches would otherwise seem to skip sequence numbers,
+//   which is a fatal error for some clients.
 #pragma once
 
 #include <functional>
@@ -17,23 +21,29 @@
 
 namespace dohle::archive {
 
-// This file in the partition's directory holds the end offset of an unfinished refill as a decimal number. After a
-// crash, it distinguishes a log whose transactions must still be ended from one that has never lost anything.
+// This file exists in the partition's directory while the leader is copying records from the bucket. It holds
+// the offset at which that refill will end, as a decimal number. If the broker crashes after copying the last
+// record, only this file shows that the open transactions must still be ended.
 inline constexpr std::string_view kRefillFile = "dohle-refill";
 
-// An object that stays missing or damaged for this long costs its own records, and no longer blocks the partition.
+// If an object stays missing or damaged for this long, the refill gives up the records in that object and
+// continues, so that the partition becomes available again.
 inline constexpr absl::Duration kLostObjectPatience = absl::Minutes(1);
 
 struct RefillOptions {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   bool uses_backup = false;
-  bool archive_is_damaged = false;  // If it is true, the local copies of adopted chunks are set aside.
+  // When a tiered log is made to start after the chunks, its local segments are normally deleted. If this is
+  // true, they are set aside instead, because they may be the only intact copy.
+  bool archive_is_damaged = false;
   // Makes the checkpoints of the log directories durable, and returns whether that has succeeded. It may be null.
   std::function<env::Task<bool>()> write_checkpoints;
-  // Receives each entry of RefillProgress::skipped before the log passes it, which requires a successful result. It
-  // may be null.
+  // Is called before the refill skips the offsets [first, end), whose object is lost. The offsets are skipped
+  // only if the call succeeds. The function may be null.
   std::function<env::Task<Status>(Offset first, Offset end)> on_skip;
-  // Runs when a changed log has reached RefillProgress::recovered_end. kRefillFile stays until it succeeds. It may be null.
+  // Is called when the refill has changed the log and has recovered all records that it can get, so that
+  // RefillProgress::recovered_end is set. The refill does not finish, and kRefillFile stays, until the call
+  // has succeeded. The function may be null.
   std::function<env::Task<Status>()> on_recovered;
 };
 
@@ -50,7 +60,8 @@ struct RefillProgress {
   int64_t appends = 0;
   bool copying = false;  // See BucketCopies.
   std::set<std::string> lost_objects;
-  // The object that was last found unusable, how often that has happened, and since when objects are failing.
+  // The object that was last found unusable, and the number of attempts that have failed on it.
+  // `failing_since` is the start of the wait for kLostObjectPatience, which consecutive lost objects share.
   std::string failing_object;
   int failures = 0;
   env::MonotonicTime failing_since;
@@ -59,9 +70,10 @@ struct RefillProgress {
 // Returns true if the replica is usable, and waits for its refill in `leader_epoch`.
 env::Task<bool> FollowsArchive(replica::Partition& partition, LeaderEpoch leader_epoch);
 
-// Returns OK when the log is flushed and has all records of `catalog`, which must have been refreshed after the
-// election. It does not use the store if the log needs nothing. After an error, another call continues the work. It
-// must run on the executor of `downloads`, and the references must outlive the task.
+// Appends the records that `catalog` has for `partition` and that its log lacks. Returns OK when the log has
+// them all and is flushed. `catalog` must have been refreshed after the election. If the log lacks nothing,
+// the function does not contact the store. After an error, another call with the same `progress` continues
+// the work. The task must run on the executor of `downloads`, and the references must outlive it.
 env::Task<Status> RefillPartition(replica::Partition& partition, const Catalog& catalog,
                                   const DownloadContext& downloads, const RefillOptions& options,
                                   RefillProgress& progress);

@@ -1,8 +1,8 @@
 // Decides the next step that brings the log of an uncleanly elected leader up to the copy in the bucket. The caller
 // performs the step, observes the log again, and repeats until nothing is left to do. The functions are pure.
 //
-// The bucket is compared like a replica in an election. The copy whose last record has the newer leader epoch wins,
-// and the longer one wins within an epoch.
+// The log and the bucket are compared like two replicas. The one whose last record has the newer leader epoch
+// wins. If the epochs are equal, the longer one wins.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +18,10 @@ struct RefillStep {
     kTruncate,     // Set the local records from `offset` on aside, because a later leader has replaced them.
     kDiscard,      // Set all local records aside, and make the log empty at offset 0.
     kAdoptChunks,  // Replace the log with the remote records in [offset, end).
-    kRebuild,      // Make the log empty at offset 0, because a compacted backup cannot continue it.
-    kCopyBackup,   // Append the backup's records in [offset, end).
+    // Make the log empty at offset 0, because appending a compacted backup to it could bring deleted values
+    // back.
+    kRebuild,
+    kCopyBackup,  // Append the backup's records in [offset, end).
   };
 
   Action action = Action::kNone;
@@ -29,8 +31,9 @@ struct RefillStep {
   friend bool operator==(const RefillStep&, const RefillStep&) = default;
 };
 
-// The copies of one partition in a catalog that was refreshed after the election. A default value stands for a copy
-// that does not exist or does not count.
+// The two copies of a partition that the bucket can have, namely the chunks of tiered storage and the backup.
+// They must come from a catalog that was refreshed after the election. If a copy does not exist or must be
+// ignored, the caller passes an empty one.
 struct BucketCopies {
   const ArchivedLog& archived;
   const BackupLog& backup;

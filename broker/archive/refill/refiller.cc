@@ -19,10 +19,12 @@ namespace dohle::archive {
 namespace {
 
 constexpr Backoff kRefillBackoff{absl::Milliseconds(100), absl::Seconds(3)};
-// Most leaders lack nothing, and need less time than this to learn it.
+// A partition's wait for the bucket is reported as a problem only after this time. Most new leaders lack no
+// records, and find that out sooner.
 constexpr absl::Duration kUnreportedWait = absl::Seconds(5);
 constexpr absl::Duration kRefillReportInterval = absl::Seconds(1);
-// A log that seems complete still gives the catalog this long, because it may be an older copy of its directory.
+// If the file of upload bounds proves that a log lacks nothing, the refill still waits this long for the
+// catalog. The proof can be wrong if the directory has been replaced with an older copy.
 constexpr absl::Duration kProvenLogPatience = absl::Seconds(2);
 constexpr uint64_t kRefillMemoryBytes = 64 << 20;
 
@@ -64,9 +66,10 @@ void LogRefill(const RefillJob& job) {
       ToString(job.name), progress.own_end.value(), progress.recovered_end.value());
 }
 
-// The loss that the election has recorded begins at the end of the elected log, although the bucket has had more. Without
-// such a loss, the refill itself proves that all replicas have lost committed records, of which the bucket may lack the
-// newest.
+// Updates the recorded losses after a refill. The election may have recorded a loss that begins at the end of
+// the elected log. That loss is narrowed, because the refill has recovered some of its records. If no such
+// loss is known, a new one is recorded. The need for a refill proves that the replicas have lost committed
+// records, and the newest of those may never have been uploaded.
 env::Task<Status> ReportLossesOfRefill(const RefillJob& job, const RefillerOptions& options) {
   const RefillProgress& progress = job.progress;
   DOHLE_CHECK(progress.recovered_end != kNoOffset);
@@ -74,7 +77,8 @@ env::Task<Status> ReportLossesOfRefill(const RefillJob& job, const RefillerOptio
   DOHLE_CO_ASSIGN_OR_RETURN(bool is_known,
                             co_await options.losses->JudgesLostEnd(job.id.topic_id, job.id.index));
   for (kafka::Loss loss : options.archive.stored_losses(job.id.topic_id, job.id.index)) {
-    // The copy has caught up with a loss only if it ends with records that the loss can include.
+    // Narrow a loss only if the last recovered record is from the loss's leader epoch or an earlier one.
+    // Records from a later epoch are not the ones that were lost.
     if (!loss.can_be_narrowed() || loss.leader_epoch < progress.recovered_epoch.value()) continue;
     is_known = is_known || !loss.acknowledged() || loss.leader_epoch + 1 == job.leader_epoch.value();
     loss.first_offset = progress.recovered_end.value();
@@ -108,7 +112,8 @@ env::Task<Status> RecordSkip(const RefillJob& job, replica::LossRecorder* record
   co_return OkStatus();
 }
 
-// Lets `job` know the offsets that an interrupted job has skipped.
+// Adds the offsets that an earlier, interrupted refill has skipped to `job.progress.skipped`. They are taken
+// from the unacknowledged losses of the partition.
 void RecallSkips(RefillJob& job, const RefillerOptions& options) {
   if (options.losses == nullptr || !job.progress.skipped.empty()) return;
   std::vector<kafka::Loss> losses = options.archive.stored_losses(job.id.topic_id, job.id.index);
@@ -138,15 +143,19 @@ struct Refiller::Driver {
     for (const auto& entry : jobs) entry.second->stop.Stop();
   }
 
-  // This is a task of its own, because a partition's lane can wait for a hung disk.
+  // Records the upload bounds (see upload_bounds.h) of the partitions that this broker leads as their only
+  // replica. This runs as a separate task, because it enters the partitions' lanes, which can be blocked by a
+  // hung disk.
   env::Task<void> FollowSingleLeaders(env::RunningTasks::Hold) {
     while (!stop.stopped()) {
       const metadata::ImagePtr image = latest_metadata.Current();
       const std::vector<PartitionId> unbounded = FindUnbounded(*image);
       for (const PartitionId& id : unbounded) co_await BeginBound(id);
-      // The metadata of a broker that is starting would prune everything.
+      // StoreBounds() drops the partitions that the metadata lacks. It must not run while this broker is
+      // starting and has no metadata yet, because it would drop all of them.
       if (image->cluster.Broker(options.node_id) != nullptr) (co_await StoreBounds()).IgnoreError();
-      // The end of a restore changes no partition.
+      // If a partition has no bound yet, check again after a while. It may be waiting for the end of a
+      // restore, which does not trigger `single_leaders_changed`.
       const absl::Duration timeout = unbounded.empty() ? absl::InfiniteDuration() : kUnreportedWait;
       co_await single_leaders_changed.WaitFor(timeout);
     }
@@ -214,7 +223,8 @@ struct Refiller::Driver {
     int waiting = 0;
     for (const auto& [id, job] : jobs) {
       if (!job->waits || env.clock.Now() - job->began < kUnreportedWait) continue;
-      // A failure no longer explains the wait once a download has succeeded.
+      // If the job has appended records since its last failure, that failure no longer explains why the
+      // partition is waiting.
       if (job->progress.appends != job->appends_at_failure) job->cause.reset();
       if (++waiting == 1 || (job->cause && !named->cause)) named = job.get();
     }
@@ -233,7 +243,8 @@ struct Refiller::Driver {
           "unset {}`.",
           kArchiveIdProperty);
     }
-    // An outage of the store normally only delays uploads, and is reported as a passing problem.
+    // Report the problem as at least as severe as kRefillPending. An outage of the store normally has a
+    // milder kind, because it only delays uploads, but here it makes a partition unavailable.
     problem.kind = std::min(problem.kind, ProblemKind::kRefillPending);
     return problem;
   }
@@ -253,7 +264,8 @@ struct Refiller::Driver {
     }
     job->waits = false;
     if (!ended()) LogRefill(*job);
-    // Only the metadata ends the job, so the response does not matter.
+    // Tell the controller that the leader has recovered. The response is ignored, because the request is
+    // repeated until the metadata shows the result and ends the job.
     for (int64_t attempts = 0; !ended(); ++attempts) {
       const std::optional<PartitionEpoch> partition_epoch = PartitionEpochOf(*job);
       if (!partition_epoch) break;
@@ -269,7 +281,8 @@ struct Refiller::Driver {
     bool follows = false;
     if (partition != nullptr) follows = co_await FollowsArchive(*partition, job.leader_epoch);
     job.waits = follows;
-    // The epoch belongs to the previous process, or the log is offline. Another election follows in both cases.
+    // The replica is not waiting for a refill in this epoch. Either the election took place before this
+    // broker restarted, or the log is offline. In both cases, the controller holds another election.
     if (!follows) co_return UnavailableError("The replica is not ready.");
 
     const auto config = partition->config();
@@ -320,7 +333,8 @@ struct Refiller::Driver {
     DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<const Catalog> current, co_await catalog.Refresh());
     DOHLE_CO_ASSIGN_OR_RETURN(const replica::ObservedLog log, co_await replica::ObserveLog(partition));
     const PartitionBackup backup(*current, {partition.topic_id(), partition.name().partition});
-    // During a recall, the chunks serve as a backup without extents.
+    // While remote records are being recalled into the local log, the chunks also have copies of local
+    // records. Try them first, by presenting them as a backup that consists only of chunks.
     if (log.config->remote_storage_enable && log.config->dohle_remote_log_recall &&
         backup.archived->Find(from) != nullptr) {
       const auto chunks = std::make_shared<BackupLog>();
@@ -341,7 +355,8 @@ struct Refiller::Driver {
     co_return result;
   }
 
-  // Reads the part of `backup` that has the same history as `log`. `sequence` is that of the catalog.
+  // Reads the next batches from `from` on out of `backup`, but only as far as its leader epochs agree with
+  // those of `log`. `sequence` is the sequence of the catalog that `backup` comes from.
   env::Task<StatusOr<replica::BackedUpBatches>> ReadAgreedBatches(const PartitionBackup& backup,
                                                                   const replica::ObservedLog& log,
                                                                   int64_t sequence, Offset from,
@@ -371,13 +386,16 @@ struct Refiller::Driver {
     co_return result;
   }
 
-  // A broker with the wrong bucket or without the encryption keys would find every object unusable.
+  // Returns an error unless this broker can read the journal commit `sequence`. That is checked before
+  // records are reported as lost, because a broker with the wrong bucket or without the encryption keys would
+  // find every object unusable.
   env::Task<Status> CheckAccess(int64_t sequence) {
     const StatusOr<JournalObject> commit = co_await ReadEitherCopy(store, kCommitPrefix, sequence);
     co_return commit.status();
   }
 
-  // One write covers all partitions, so the jobs that ask while it runs share the next one.
+  // Writes the checkpoint files of the log directories. One write covers all partitions, so all jobs that
+  // call this while a write is in progress share the next write.
   env::Task<bool> WriteCheckpoints() {
     const int64_t request = ++checkpoint_requests;
     while (const auto ended = checkpoint_ended) co_await ended->SleepFor(absl::InfiniteDuration());

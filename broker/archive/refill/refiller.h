@@ -2,9 +2,10 @@
 // for a partition, the Refiller gets the records that only the bucket has. It then reports with AlterPartition that
 // the leader has recovered, and the resulting metadata makes the replica lead.
 //
-// A partition does not wait for the catalog if it is neither tiered nor backed up, if it is being restored, or if the
-// metadata names no archive. Removing that name is how an administrator gives up a lost bucket. A single replica
-// waits only briefly if it can prove that it lacks nothing (see upload_bounds.h).
+// A partition does not wait for the catalog if it is neither tiered nor backed up, if it is being restored,
+// or if the metadata has no archive id. An administrator gives up a lost bucket by removing that id. A
+// partition with only one replica waits just briefly if that replica can prove that it lacks nothing (see
+// upload_bounds.h).
 //
 // Everything runs on the first executor of the environment. Only Publish() may be called on another one.
 #pragma once
@@ -27,12 +28,15 @@ namespace dohle::archive {
 
 struct RefillerOptions {
   NodeId node_id = kNoNode;
-  // The Refiller uses the texts for messages, `backup_enabled`, and the functions except `copy_rate`.
+  // The options of tiered storage. The Refiller uses `url` and `credentials_dir` for its messages,
+  // `backup_enabled`, and all functions except `copy_rate`.
   TieringOptions archive;
-  // Receives the reason why a partition has been waiting for several seconds, or nothing once none does.
+  // Is called with the reason when a partition has been waiting for the bucket for several seconds, and with
+  // an empty value when no partition is waiting any longer.
   std::function<void(std::optional<TieringProblem>)> report;
   std::string directory;  // It holds kUploadBoundsFile.
-  // It receives the skipped offsets. It may be null, and otherwise requires `archive.stored_losses`.
+  // Records the losses that a refill finds, such as the offsets of an unreadable object. It may be null. If
+  // it is set, `archive.stored_losses` must be set too.
   replica::LossRecorder* losses = nullptr;
 };
 
@@ -51,7 +55,8 @@ class Refiller : public metadata::MetadataPublisher {
   // Waits for the requests to the controller. The caller first calls Stop(), and stops `controller`.
   env::Task<void> Join();
 
-  // Must succeed before this broker offers the records of `uploads` to the catalog.
+  // Durably records how far this broker has uploaded its partitions (see upload_bounds.h). The call must
+  // succeed before the broker asks the controller to commit `uploads`.
   env::Task<Status> RecordUploads(std::vector<UploadBound> uploads);
   // Implements replica::BackupSource. It may be called before Start() and after Stop().
   env::Task<StatusOr<replica::BackedUpBatches>> ReadBackup(replica::Partition& partition, Offset from,

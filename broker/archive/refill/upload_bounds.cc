@@ -15,8 +15,9 @@ namespace {
 // The file starts with the CRC-32C of all later bytes.
 constexpr size_t kUploadBoundsCrcBytes = 4;
 constexpr int16_t kUploadBoundsVersion = 0;
-// A crash ends the epoch of the leader, and the election ends the epoch without one. After any further epoch, a
-// process that did not keep this file may have led.
+// A crash of the only replica raises the leader epoch twice: once when the partition loses its leader, and
+// once when the replica is elected again. If the epoch has grown by more than that, a process that did not
+// update this file may have led in between, so the recorded bound proves nothing.
 constexpr int64_t kEpochsOfOneCrash = 2;
 
 // Returns nothing for a file that is damaged or has another version.
@@ -43,7 +44,8 @@ StatusOr<std::string> ReplaceUploadBounds(env::FileSystem& files, const std::str
   if (!bytes.empty()) {
     const Status written = files.WriteFileAtomically(path, bytes);
     if (written.ok()) return bytes;
-    // A full disk must not stop the uploads that would free it.
+    // If the file cannot be written, remove it and continue. An error would stop the uploads, which may be
+    // needed to free a full disk.
     log::LimitedWarning("refill",
                         "After a crash, the partitions with one replica will wait for the bucket: {}",
                         Message(written));
@@ -68,14 +70,16 @@ UploadBounds::UploadBounds(env::Env& env, const std::string& directory)
     : env_(env), path_(env::JoinPath(directory, kUploadBoundsFile)) {
   StatusOr<std::string> bytes = env.file_system.ReadFileToString(path_);
   if (absl::IsNotFound(bytes.status())) return;
-  // An unreadable file must be replaced too, because a later start might be able to read it.
+  // If the file is unreadable, set `stored_` to a placeholder, so that the next Store() replaces or removes
+  // it. Otherwise a later start might be able to read its outdated bounds.
   stored_ = bytes.ok() ? *std::move(bytes) : "unreadable";
   for (const UploadBound& bound : ParseUploadBounds(stored_)) entries_[bound.partition] = {bound, true};
 }
 
 UploadBounds::Entry& UploadBounds::Merge(const UploadBound& bound) {
   Entry& entry = entries_[bound.partition];
-  // The log may be shorter than in an earlier epoch, because it can lose records that were never uploaded.
+  // A new leader epoch starts with a new bound. The log may be shorter than in the earlier epoch, because it
+  // can lose records that were never uploaded.
   if (entry.bound.leader_epoch < bound.leader_epoch) entry = {bound};
   entry.bound.start = std::max(entry.bound.start, bound.start);
   entry.bound.end = std::max(entry.bound.end, bound.end);
@@ -143,7 +147,8 @@ bool UploadBounds::Covers(const PartitionId& partition, const replica::ObservedL
   if (found == entries_.end() || !found->second.begun) return false;
   const UploadBound& bound = found->second.bound;
   const int64_t epochs = int64_t{log.leader_epoch.value()} - bound.leader_epoch.value();
-  // A log without records may owe its start offset to lost files.
+  // An empty log that starts above the recorded start offset proves nothing. Its offsets may only be the
+  // result of lost segment files.
   const bool emptied = log.log_start == log.log_end && log.log_start > bound.start;
   return epochs > 0 && epochs <= kEpochsOfOneCrash && log.start_is_certain && !emptied &&
          log.log_end >= bound.end;

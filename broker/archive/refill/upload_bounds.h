@@ -1,8 +1,10 @@
 // Lets the only replica of a partition prove after a crash that the bucket has no record that its log lacks.
 //
-// The bucket can have more than such a log only if the log has lost records that this broker had uploaded. Before the
-// broker offers records to the catalog, it therefore syncs their end offset to a file. A log that still reaches that
-// offset needs no refill. The proof holds after a power failure too, and a missing or damaged file proves nothing.
+// The bucket can have more records than the only replica only if that replica has lost records which this
+// broker had uploaded. Before the broker asks the controller to commit an upload, it therefore syncs the end
+// offset of that upload to a file. If the log still reaches that offset after a restart, it needs nothing
+// from the bucket. The proof also holds after a power failure. If the file is missing or damaged, the replica
+// has no proof.
 //
 // Partitions with several replicas are not recorded, because another leader may have uploaded more. The class is not
 // thread-safe and must be used on one executor.
@@ -25,7 +27,8 @@ namespace dohle::archive {
 // The name of the file in the directory of metadata.log.dir.
 inline constexpr std::string_view kUploadBoundsFile = "dohle-upload-bounds";
 
-// The log start offset and the end offset that a leader's log has had at least.
+// Lower bounds for the log start offset and the log end offset that a partition's leader has reached in
+// `leader_epoch`.
 struct UploadBound {
   PartitionId partition;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
@@ -41,20 +44,24 @@ class UploadBounds {
   // Reads the file in `directory` with a blocking call. `env` must outlive this object.
   UploadBounds(env::Env& env, const std::string& directory);
 
-  // Notes what this broker is about to offer to the catalog. Store() must succeed before it does so.
+  // Raises the partition's recorded offsets to those of `upload`. Store() must then succeed before the broker
+  // asks the controller to commit that upload.
   void Raise(const UploadBound& upload);
-  // Notes the log of a leader that serves clients. It includes everything that earlier leaders have uploaded, so the
-  // bound of an epoch counts only after this call.
+  // Records the offsets of a leader's log once that leader serves clients. Such a log includes everything
+  // that earlier leaders have uploaded, which Raise() alone does not account for. The bound for a leader
+  // epoch is therefore stored and used only after this call.
   void Begin(const UploadBound& log);
   bool HasBegun(const PartitionId& partition, LeaderEpoch leader_epoch) const;
 
   // Forgets the partitions that do not have exactly one replica in `image`.
   void Prune(const metadata::MetadataImage& image);
-  // Makes the bounds durable. It removes the file if it cannot write it, and fails only if that is impossible too.
-  // Calls may overlap.
+  // Writes the bounds to the file, and syncs it. If the write fails, the method removes the file, so that
+  // outdated bounds cannot serve as a proof. It returns an error only if the removal fails too. Calls may
+  // overlap.
   env::Task<Status> Store();
 
-  // Returns true if `log`, which has just been elected, has every record that the bucket can have.
+  // Returns true if the recorded bounds prove that `log` has every record that the bucket can have. `log`
+  // must be the state of a replica that has just been elected.
   bool Covers(const PartitionId& partition, const replica::ObservedLog& log) const;
 
  private:
