@@ -21,7 +21,8 @@ constexpr char kObjectKeyPayload[] = "dohle/object-key";
 constexpr char kBeginOffsetPayload[] = "dohle/begin-offset";
 constexpr char kEndOffsetPayload[] = "dohle/end-offset";
 constexpr char kMissingObjectPayload[] = "dohle/missing-object";
-// A reader confirms damage itself, but reports a missing object at once.
+// An object counts as missing only after this many attempts. BackupReader repeats a damaged download by
+// itself, but it reports a missing object after the first attempt.
 constexpr int kMissingAttempts = 2;
 
 Status WithUnreadableOffsets(Status error, Offset begin, Offset end) {
@@ -39,7 +40,9 @@ Status UnusableObjectError(std::string_view key, std::string_view problem) {
   return error;
 }
 
-// Downloads a part of an object. Every download in this file uses it, so no error reports unconfirmed damage.
+// Downloads and verifies a byte range of an object, and repeats a damaged download to rule out a bad
+// transfer. Every download in this file uses this struct, so an error that reports damage is always about the
+// stored object.
 struct VerifiedDownload {
   env::Task<Status> Run() {
     const auto attempt = [this] { return Attempt(); };
@@ -99,7 +102,8 @@ std::optional<std::string_view> BatchesBetween(std::string_view bytes, Offset fr
 
 // Removes and returns a buffer for a download of `size` bytes. The result has no memory if no buffer fits.
 std::string TakeSpareBuffer(std::vector<std::string>& spares, uint64_t size) {
-  // The budget counts the whole buffer, so a much larger one would displace other downloads.
+  // Reuse only a buffer that is at most twice as large as needed. The whole capacity counts towards the
+  // memory budget, so a much larger buffer would keep other downloads from starting.
   const auto found = std::ranges::find_if(spares, [size](const std::string& spare) {
     return size <= spare.capacity() && spare.capacity() / 2 <= size;
   });
@@ -109,7 +113,8 @@ std::string TakeSpareBuffer(std::vector<std::string>& spares, uint64_t size) {
   return buffer;
 }
 
-// Keeps only the spare buffers that `budget` would admit as downloads.
+// Frees the oldest spare buffers, so that the remaining ones fit into the memory that the downloads leave
+// unused in `budget`.
 void TrimSpareBuffers(const DownloadBudget& budget) {
   const auto spares = budget.spare_buffers.lock();
   if (spares == nullptr) return;
@@ -151,7 +156,8 @@ env::Task<StatusOr<Offset>> FindEndOfDamage(const DownloadContext& context, cons
   }
   if (end == from) co_return UnavailableError("The download of offset {} was damaged.", from.value());
   DOHLE_CHECK(end <= until);
-  // While a volume or the keys are not mounted, every object looks lost.
+  // Report the damage only if the store is accessible at all. While the store's volume or the encryption keys
+  // are not mounted, every object looks lost.
   if (context.check_access) DOHLE_CO_RETURN_IF_ERROR(co_await context.check_access());
   co_return end;
 }
@@ -163,7 +169,9 @@ PartitionBackup::PartitionBackup(const Catalog& catalog, const PartitionId& part
 
 std::span<const ProducerId> PartitionBackup::Committing() const {
   DOHLE_CHECK(point != nullptr);
-  // A backup that ends before the cut can hold an earlier transaction of the same producer, or a part of one.
+  // The list of committing producers applies only if the partition's backup reaches the offset that was
+  // sampled for the restore point. In a shorter backup, a producer's open transaction could be an earlier
+  // one, or could lack some of its records.
   const auto stale = std::ranges::find(point->stale, id, &StalePartition::partition);
   if (stale != point->stale.end() && stale->cause != StaleCause::kTransactionsUnknown &&
       stale->cause != StaleCause::kObjectUnusable)
@@ -191,7 +199,8 @@ env::Task<StatusOr<ChunkFooter>> DownloadFooter(object_store::ObjectStore& store
   co_return footer;
 }
 
-// The first piece of a chunk downloads the footer, and the others wait for it.
+// A chunk is downloaded in several pieces, which all need its footer. The first piece downloads the footer
+// into this struct, and the others wait for it.
 struct BackupReader::SharedFooter {
   PartitionId partition;
   Chunk chunk;
@@ -199,8 +208,9 @@ struct BackupReader::SharedFooter {
   env::StopSignal ready;
 };
 
-// One download, which is an extent, or the blocks of a chunk that begin within kChunkPieceBytes from a position. The
-// reader can thus plan all downloads without waiting for a footer.
+// One download. It is either a whole extent of the backup, or those blocks of a chunk that begin within a
+// range of kChunkPieceBytes. The exact boundaries of the blocks are looked up only when the piece runs, so
+// the reader can start all downloads without waiting for the chunk's footer.
 struct BackupReader::Piece {
   Piece(const DownloadContext& downloads, uint64_t size, std::string buffer)
       : context(downloads),
@@ -221,7 +231,8 @@ struct BackupReader::Piece {
     self->done.Stop();
   }
 
-  // Returns `status` with the offsets that it concerns. In a chunk, those are the offsets of the first damaged block.
+  // After a failed download, this returns `status` with the range of unreadable offsets attached. For a
+  // chunk, it downloads the blocks one by one, and attaches only the offsets of the first damaged block.
   env::Task<Status> LocateDamage() {
     if (shared == nullptr || !shared->footer.ok()) co_return WithUnreadableOffsets(status, from, end);
     for (size_t index = first_block; index < end_block; ++index) {
@@ -267,7 +278,8 @@ struct BackupReader::Piece {
 
   env::Task<Status> Download() {
     if (range.bytes == 0) co_return OkStatus();
-    // The sizes of full pieces differ a little. The additional memory is not touched until another piece needs it.
+    // Allocate slightly more than needed, so that the buffer can be reused for later pieces, whose sizes
+    // differ a little. The additional memory is not touched until such a piece needs it.
     if (bytes.capacity() < range.bytes) {
       std::string().swap(bytes);
       bytes.reserve(range.bytes + range.bytes / kHeadroomDivisor);

@@ -1,5 +1,6 @@
-// Downloads and verifies the backup of one partition, which consists of chunks and extents. All readers that share a
-// DownloadBudget must run on the same executor.
+// Downloads and verifies the backup of one partition. The backup consists of chunks, which are the uploaded
+// segments of a tiered topic, and of extents, which are ranges of batches in pack objects. All readers that
+// share a DownloadBudget must run on the same executor.
 #pragma once
 
 #include <deque>
@@ -18,9 +19,10 @@
 
 namespace dohle::archive {
 
-// The part of a restore point that describes one partition. No pointer is null.
+// The part of a catalog that describes the backup of one partition. `log` and `archived` are never null.
 struct PartitionBackup {
-  // `catalog` must have a point. A partition without a backup is empty.
+  // If the partition has no backup, `log` is empty. If `catalog` has no restore point, `point` is null, and
+  // Committing() must not be called.
   PartitionBackup(const Catalog& catalog, const PartitionId& partition);
 
   // Returns the sorted producers whose open transaction in this partition must be committed.
@@ -32,15 +34,19 @@ struct PartitionBackup {
   std::shared_ptr<const RestorePoint> point;
 };
 
-// Limits the memory of the downloads that are in progress or have not been consumed. The last admitted download can
-// exceed the limit. At most 64 downloads fit, however small they are.
+// Limits the total memory of the downloads that are in progress or have not been consumed. A download may
+// start while `used_bytes` is below the limit, so the last one can exceed it. Each download counts as at
+// least 1/64 of the limit, which bounds their number.
 struct DownloadBudget {
   const uint64_t limit_bytes;
   uint64_t used_bytes = 0;
-  // It is set while readers without any download wait for memory. The other readers must not read ahead then.
+  // Is not null while a reader that has no download at all is waiting for memory, and is signalled when
+  // memory is released. During that time, the other readers must not read ahead.
   std::shared_ptr<env::StopSignal> released = nullptr;
-  // The buffers of consumed downloads, newest first, because the page faults of new memory cost more than a transfer.
-  // They occupy only the room that `used_bytes` leaves. The readers that have downloads to start own them together.
+  // The buffers of consumed downloads, newest first. They are reused because the page faults of newly
+  // allocated memory cost more than the transfer itself. They may only occupy the part of the limit that
+  // `used_bytes` leaves free. The readers that still have downloads to start share the ownership of the list,
+  // so it is freed with the last of them.
   std::weak_ptr<std::vector<std::string>> spare_buffers = {};
 };
 
@@ -51,7 +57,8 @@ struct DownloadContext {
   env::BlockingPool& pool;
   env::RunningTasks& running;  // It counts the downloads, which can outlive their reader.
   std::shared_ptr<DownloadBudget> budget;
-  // Returns an error unless the store and its keys work at present. FindEndOfDamage() calls it unless it is null.
+  // Returns an error unless the store is reachable and the encryption keys work. FindEndOfDamage() calls it
+  // before it reports offsets as unreadable. It may be null.
   std::function<env::Task<Status>()> check_access = nullptr;
   std::shared_ptr<void> store_owner = nullptr;  // If it is set, it keeps `store` alive.
 };
@@ -59,7 +66,8 @@ struct DownloadContext {
 // Returns the key of the object if `error` is a reader's report that it is damaged or missing.
 std::optional<std::string> UnusableObjectOf(const Status& error);
 
-// The offsets [begin, end) of one extent or one block of a chunk, or of a whole chunk if its footer is unreadable.
+// A range [begin, end) of offsets that could not be read. It covers one extent of the backup or one block of
+// a chunk. If the footer of a chunk is unreadable, it covers the whole chunk.
 struct UnreadableOffsets {
   Offset begin;
   Offset end;
@@ -67,9 +75,10 @@ struct UnreadableOffsets {
 // Returns the offsets if `error` is a reader's report that they are missing, short, damaged or undecryptable.
 std::optional<UnreadableOffsets> UnreadableOffsetsOf(const Status& error);
 
-// Reads the backup again from `from`, where a reader has failed, and returns the end of the consecutive offsets that
-// are unreadable in repeated attempts. The result is in (from, until]. Returns kUnavailable if `from` is readable now.
-// The references must outlive the task.
+// Finds out how far the damage extends after a reader has failed at the offset `from`. It reads the backup
+// again from there, and returns the end of the consecutive offsets that are unreadable in repeated attempts.
+// The result is in (from, until]. Returns kUnavailable if `from` is readable now. The references must outlive
+// the task.
 env::Task<StatusOr<Offset>> FindEndOfDamage(const DownloadContext& context, const PartitionBackup& backup,
                                             Offset from, Offset until);
 

@@ -1,5 +1,7 @@
-// MetadataBarrier proves that this broker has seen the beginning of every restore that a client can know of. It asks
-// the active controller for the offset of its metadata, and waits until the local metadata has reached that offset.
+// A client can learn of a restored topic before its group coordinator does. The coordinator must then not
+// answer that the group has no offset for that topic, because the offsets are still being restored.
+// MetadataBarrier lets the coordinator first make sure that its metadata is current. It asks the active
+// controller for the offset of its metadata, and waits until the local metadata has reached that offset.
 // Concurrent callers share a request. All methods must run on the first executor.
 #pragma once
 
@@ -21,9 +23,10 @@ class MetadataBarrier {
 
   // A caller waits at most this long, because the later requests on its connection wait too.
   static constexpr absl::Duration kMaxWait = absl::Milliseconds(500);
-  // New groups must be able to start without a controller. If the broker knows their topics, the barrier therefore
-  // opens once it has been unable to reach a controller for this long. No restore can replace such a topic in
-  // the meantime, because that waits until every broker has seen its announcement.
+  // New groups must be able to start while no controller is reachable. After an outage of this length, Pass()
+  // therefore succeeds without a controller, provided that the broker knows the group's topics. That is safe
+  // because a restore cannot replace an existing topic until every broker has seen the announcement of that
+  // restore.
   static constexpr absl::Duration kMaxOutage = absl::Seconds(15);
 
   // The references must outlive this object.
@@ -46,13 +49,16 @@ class MetadataBarrier {
   };
 
   env::Task<void> RunQueries(env::RunningTasks::Hold);
-  // Returns whether the calls have been failing for kMaxOutage. A longer pause between them ends an outage.
+  // Returns true if the requests to the controller have been failing for at least kMaxOutage. If no request
+  // has failed for longer than kMaxOutage, the outage counts as ended.
   bool IsLongOutage() const;
 
   env::Env& env_;
   const metadata::MetadataCache& metadata_;
   const OffsetReader read_offset_;
-  std::shared_ptr<Query> next_;  // It has not been sent yet, so its response is newer than all its callers.
+  // The query that new callers wait for. It has not been sent yet, so its response will reflect the metadata
+  // after their calls began.
+  std::shared_ptr<Query> next_;
   bool querying_ = false;
   std::optional<Outage> outage_;
   env::RunningTasks running_;

@@ -16,10 +16,12 @@ namespace dohle::archive {
 namespace {
 
 constexpr size_t kMaxConcurrentFolds = 16;
-// A commit must fit into one batch, even if each offset has the default maximum of 4 KiB of metadata.
+// The offsets of a group are imported in requests of at most this many partitions. A request must fit into
+// one record batch, even if each offset has the default maximum of 4 KiB of metadata.
 constexpr size_t kMaxOffsetsPerCommit = 100;
 
-// Computes the states that the records of one partition of __share_group_state amount to.
+// Replays the records of one partition of __share_group_state, and computes the final state of each
+// share-partition.
 class ShareStateFold : public coordinator::ReplayTarget {
  public:
   explicit ShareStateFold(const backup::TopicRestore& restore) : restore_(restore) {}
@@ -34,8 +36,9 @@ class ShareStateFold : public coordinator::ReplayTarget {
     return OkStatus();
   }
   void EndTransaction(ProducerId, bool) override {}
-  // The lost records may have deleted or reset any group, whose successor must not skip records. A later record
-  // provides the start offset again.
+  // Is called when a part of the log is unreadable. The lost records may have deleted or reset any group, so
+  // all start offsets are reset to 0, which makes sure that no group skips records. If a later record has a
+  // start offset, it replaces that value.
   void OnGap() {
     for (auto& [key, stored] : states) {
       if (stored) stored->snapshot.state.start_offset = Offset(0);
@@ -61,7 +64,8 @@ class CommitFold : public coordinator::OffsetFold {
     open_.erase(producer);
     OffsetFold::EndTransaction(producer, commit);
   }
-  // The gap may hold an abort marker, so a later marker must not commit these offsets.
+  // Is called when a part of the log is unreadable, and aborts all open transactions. The lost records may
+  // include their abort markers, and a later marker of the same producer must not commit those offsets.
   void OnGap() {
     while (!open_.empty()) EndTransaction(*open_.begin(), /*commit=*/false);
   }
@@ -144,7 +148,8 @@ env::Task<void> FoldShareStates(const DownloadContext& downloads, const Partitio
   const std::function<void()> on_gap = [&fold] { fold.OnGap(); };
   co_await replay.Run(restore.allow_partial, on_gap, offsets.damaged);
   if (!status.ok()) co_return;
-  // With any other cause, the backup lacks the newest records.
+  // If the restore point does not fully cover this partition, its backup may lack the newest records, which
+  // is handled like a gap at the end. With the cause kObjectUnusable, the backup does reach the end.
   const auto stale = std::ranges::find(source.point->stale, source.id, &StalePartition::partition);
   if (stale != source.point->stale.end() && stale->cause != StaleCause::kObjectUnusable) fold.OnGap();
   for (const auto& [key, stored] : fold.states) {
@@ -189,7 +194,8 @@ std::vector<kafka::OffsetCommitRequest> PlanImport(const ArchivedOffsets& offset
     if (kafka::PartitionForGroup(group, shards) != shard) continue;
     size_t count = 0;
     for (const auto& [index, committed] : partitions) {
-      // Another id belongs to a deleted topic with the same name.
+      // Skip an offset that was committed for another topic id. It belongs to a deleted topic with the same
+      // name.
       if (!committed.topic_id.is_zero() && committed.topic_id != source_id) continue;
       if (index < 0 || index >= topic.partitions) continue;
       if (count++ % kMaxOffsetsPerCommit == 0) {
@@ -198,7 +204,7 @@ std::vector<kafka::OffsetCommitRequest> PlanImport(const ArchivedOffsets& offset
         commits.back().topics.back().topic_id = topic.id;
       }
       const int64_t end = RestoredEnd(catalog, topic, index);
-      // The leader epoch stays unknown, because the restored log may end before that epoch.
+      // The committed leader epoch is not imported, because the restored log may end before that epoch.
       auto& partition = commits.back().topics.back().partitions.emplace_back();
       partition.partition_index = index;
       partition.committed_offset =
@@ -222,7 +228,8 @@ std::vector<kafka::AlterShareGroupOffsetsRequest> PlanShareImport(const Archived
     auto& requested = requests.back().topics.emplace_back();
     requested.topic_name = std::string_view(topic.name);
     for (int32_t index = 0; index < topic.partitions; ++index) {
-      // A partition without a state was added later, or its state is missing from a partial point.
+      // Start at offset 0 if the group has no state for a partition. Either the partition was added after the
+      // group last used the topic, or its state is missing from a partial restore point.
       const auto found = partitions.find(index);
       const int64_t start_offset = found == partitions.end() ? 0 : found->second.value();
       requested.partitions.push_back({index, std::min(start_offset, RestoredEnd(catalog, topic, index))});

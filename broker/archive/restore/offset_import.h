@@ -23,9 +23,10 @@ struct ArchivedOffsets {
   bool damaged = false;  // True if unreadable objects were skipped, so that offsets may be older or missing.
 };
 
-// Reads the offsets of the source topic of `restore`, or those of all topics if it is part of a cluster restore. It
-// fails like BackupReader::Next(), unless `restore` allows it to skip the damage. The references must outlive the
-// task.
+// Reads the groups' offsets at the restore point of `catalog` into `offsets`. For the restore of one topic,
+// it reads only the offsets of the source topic. For a cluster restore, it reads those of all topics. It
+// fails like BackupReader::Next(), but skips unreadable objects if `restore.allow_partial` is set. The
+// references must outlive the task.
 env::Task<Status> ReadArchivedOffsets(const DownloadContext& downloads, const Catalog& catalog,
                                       const backup::TopicRestore& restore, ArchivedOffsets& offsets);
 
@@ -36,13 +37,16 @@ struct RestoredTopic {
   backup::TopicRestore origin;
 };
 
-// Returns the commits for the groups that belong to `shard` if __consumer_offsets has `shards` partitions. They borrow
-// from `offsets` and `topic`. The function is pure.
+// Returns the OffsetCommit requests that give the consumer groups their offsets in the restored `topic`. It
+// covers only the groups that belong to the partition `shard` of __consumer_offsets, which has `shards`
+// partitions. The requests refer to strings in `offsets` and `topic`, which must outlive them. The function
+// is pure.
 std::vector<kafka::OffsetCommitRequest> PlanImport(const ArchivedOffsets& offsets, const Catalog& catalog,
                                                    const RestoredTopic& topic, PartitionIndex shard,
                                                    int32_t shards);
-// Does the same for share groups. Only their start offsets are imported, so a group receives the finished records
-// after its oldest unfinished one again.
+// Like PlanImport(), but for share groups. Only their start offsets are imported, and not the state of each
+// record. A group therefore receives all records from its oldest unfinished one on again, including those
+// that it had already acknowledged.
 std::vector<kafka::AlterShareGroupOffsetsRequest> PlanShareImport(const ArchivedOffsets& offsets,
                                                                   const Catalog& catalog,
                                                                   const RestoredTopic& topic,

@@ -13,9 +13,11 @@
 namespace dohle::archive {
 namespace {
 
-// Each append costs a round trip to an I/O thread, and wakes the thread for the write-back.
+// The maximum size of one append. It is large because each append costs a round trip to an I/O thread, and
+// wakes the thread that writes the log back to disk.
 constexpr int32_t kMaxFillBytes = 4 << 20;
-// A follower stays in sync only if it regularly reaches the log end, so the leader pauses after this many bytes.
+// After appending this many bytes, the leader waits for its followers. A follower stays in sync only if it
+// regularly catches up with the log end.
 constexpr size_t kMaxUnreplicatedBytes = 8 << 20;
 constexpr absl::Duration kFollowerTimeout = absl::Seconds(15);
 constexpr absl::Duration kFollowerPollInterval = absl::Milliseconds(50);
@@ -30,8 +32,8 @@ std::string_view TakeAppend(std::string_view& batches, const BackupLog& backup, 
 
 namespace {
 
-// Returns `batches` with an abort in the place of the next marker of each of the `doubtful` producers, and removes
-// the producers that have a marker.
+// Returns a copy of `batches` in which the next marker of each producer in `doubtful` is replaced with an
+// abort marker. Each producer whose marker was replaced is removed from `doubtful`.
 std::string AbortDoubtful(std::string_view batches, std::set<ProducerId>& doubtful) {
   std::string result;
   kafka::BatchCursor cursor(batches);
@@ -62,7 +64,8 @@ struct PartitionFill {
       AddOmission({backup.id.index.value(), tail.end.value(), tail.end.value()});
     DOHLE_CO_RETURN_IF_ERROR(co_await CopyAroundOmissions());
     if (DOHLE_RULE(restore_ends_transactions)) DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions());
-    // A crash can have lost the log start offset, or the files of a log without records.
+    // An empty append sets the log start offset again, and creates the files of a log that has no records. A
+    // crash during an earlier attempt can have lost either.
     if (start > Offset(0))
       DOHLE_CO_RETURN_IF_ERROR(co_await Write(restored.Append("", start, clock.WallTimeMs())));
     co_return co_await FlushAndReplicate();
@@ -77,7 +80,8 @@ struct PartitionFill {
     co_return OkStatus();
   }
 
-  // Runs `write`, and leaves the restore to another replica if this one still cannot write.
+  // Runs `write`. If it fails at the offset where earlier attempts have kept failing, the leader hands the
+  // partition over, so that another replica continues the restore.
   env::Task<Status> Write(env::Task<Status> write) {
     const Status written = co_await std::move(write);
     if (!written.ok() && log_end == options.stalled_at)
@@ -115,13 +119,15 @@ struct PartitionFill {
         continue;
       }
       if (!copied.ok() || last) co_return copied;
-      // The next call of CopyBatches() fills the offsets that the markers leave free.
+      // Abort the open transactions at the start of the omitted range. The next call of CopyBatches() fills
+      // the rest of that range with empty batches.
       from = Offset(next->end_offset);
       DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions(from));
     }
   }
 
-  // Copies the intact batches in [from, damaged), and adds an omission that begins at `damaged`.
+  // Is called when the backup is unreadable at the offset `damaged`. Copies the intact batches in [from,
+  // damaged), finds the end of the damage below `until`, and records that range as left out.
   env::Task<Status> Omit(Offset from, Offset damaged, Offset until) {
     DOHLE_CO_ASSIGN_OR_RETURN(const Offset end, co_await FindEndOfDamage(downloads, backup, damaged, until));
     DOHLE_CHECK(damaged < end && end <= until);
@@ -142,7 +148,8 @@ struct PartitionFill {
     omissions.insert(std::ranges::upper_bound(omissions, omission), omission);
   }
 
-  // Returns whether the transaction has stayed open across an omission that the log has passed.
+  // Returns true if the producer's open transaction began before the end of an omitted range that the log has
+  // already passed. That range may have held records or the marker of the transaction, so it must be aborted.
   bool IsDoubtful(const storage::ProducerDescription& producer) const {
     return std::ranges::any_of(omissions, [&](const backup::Omission& omission) {
       return producer.current_transaction_first_offset.value() < omission.end_offset &&
@@ -161,7 +168,8 @@ struct PartitionFill {
     BackupReader reader(downloads, backup, from, until);
     for (;;) {
       DOHLE_CO_ASSIGN_OR_RETURN(std::string_view batches, co_await reader.Next());
-      // The log start offset can be within the first batch.
+      // If the log has no records of the backup yet, make it start at the first batch. That batch can begin
+      // below the backup's start offset.
       const Offset base =
           batches.empty() ? start : std::min(start, kafka::RecordBatchView(batches).base_offset());
       if (tail.end <= start && tail.end != base) {
@@ -170,7 +178,9 @@ struct PartitionFill {
         tail = {base};
       }
       if (batches.empty() && tail.end >= until) co_return OkStatus();
-      // An earlier leader has stopped within an omission, whose object is readable again.
+      // Skip a batch that begins below the log end. This happens if an earlier leader has stopped in the
+      // middle of an omitted range that the metadata does not list, and the object of that range is readable
+      // again.
       if (options.has_unlisted_omissions && !batches.empty() &&
           kafka::RecordBatchView(batches).base_offset() < tail.end) {
         batches.remove_prefix(kafka::RecordBatchView(batches).size());
@@ -182,7 +192,9 @@ struct PartitionFill {
     }
   }
 
-  // Ends the open transactions as the point prescribes. Within an omission, it aborts as many as fit below its end.
+  // Appends a marker for each open transaction. At the end of the backup, it commits the transactions that
+  // the restore point lists as committing, and aborts the others. If `omission_end` is set, the log end is in
+  // an omitted range. The method then only aborts, and writes as many markers as fit below that offset.
   env::Task<Status> EndTransactions(std::optional<Offset> omission_end = std::nullopt) {
     DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
     kafka::BatchOptions marker{.base_offset = tail.end, .partition_leader_epoch = tail.epoch};

@@ -17,9 +17,12 @@
 namespace dohle::archive {
 namespace {
 
-constexpr int kMaxConcurrentJobs = 32;  // The limit applies to fills and to imports separately.
+// The broker restores at most this many partitions at a time, and separately imports offsets in at most this
+// many jobs.
+constexpr int kMaxConcurrentJobs = 32;
 constexpr Backoff kRestoreBackoff{absl::Milliseconds(100), absl::Seconds(5)};
-// Elections and loading coordinators cause shorter failures, which are not reported.
+// A job's failures are reported only when they have lasted this long. Leader elections and coordinators that
+// are still loading cause shorter failures.
 constexpr absl::Duration kFailureTolerance = absl::Seconds(5);
 constexpr absl::Duration kMinReportInterval = absl::Milliseconds(50);
 constexpr absl::Duration kReportPausePerJob = absl::Microseconds(100);
@@ -59,7 +62,8 @@ struct RestoreSource {
           "dohle.restore.url as the controllers.");
     StatusOr<History> opened = co_await History::Open(downloads->store, &downloads->pool);
     if (!opened.ok()) co_return opened.status();
-    // A point of another archive lacks the topic, whose partitions would then count as empty.
+    // Make sure that this broker reads the same archive as the controller. A restore point of another archive
+    // would lack the topic, whose partitions would then be restored as empty.
     if (!archive_id.is_zero() && opened->state().last.archive_id != archive_id)
       co_return FailedPreconditionError(
           "The broker finds another backup at the URL than the controller. Give all nodes the same endpoint, "
@@ -76,8 +80,9 @@ struct RestoreSource {
     co_return commit.status();
   }
 
-  // Adds the nearest usable point to the error about an object. That search can download gigabytes, so it runs only
-  // once for each of the first few objects.
+  // If `error` is about an unusable object, this adds the nearest usable restore point to its message.
+  // Searching for that restore point can download gigabytes, so it is done only once for each object, and
+  // only for the first few objects.
   env::Task<Status> Explain(Status error) {
     const std::optional<std::string> key = UnusableObjectOf(error);
     if (!key) co_return error;
@@ -104,8 +109,9 @@ struct RestoreSource {
   std::map<std::string, Status> explained;
 };
 
-// The work of one leader in one epoch. It fills a partition of the topic, or imports the topic's offsets into a
-// partition of __consumer_offsets.
+// The work of one partition leader in one leader epoch. A job either copies the backed-up records into a
+// partition of the restored topic (a fill), or imports the groups' offsets for that topic into a partition of
+// __consumer_offsets (an import).
 struct RestoreJob {
   std::shared_ptr<const RestoredTopic> topic;  // It is replaced whenever the metadata changes.
   std::shared_ptr<RestoreSource> source;
@@ -116,8 +122,9 @@ struct RestoreJob {
   std::optional<PartitionBackup> backup;
   bool adopts_chunks = false;
   Offset log_end{0};
-  Offset failed_at =
-      kNoOffset;  // The error in the report is out of date once the log has grown beyond this offset.
+  // The log end offset at the last failure. Once the log has grown beyond it, the error in `report` is out of
+  // date.
+  Offset failed_at = kNoOffset;
 };
 
 }  // namespace
@@ -225,7 +232,8 @@ struct Restorer::Driver {
         failing_since = env.clock.Now();
         job->report.error.clear();
       }
-      // A second attempt shows whether the object is damaged, or only its transfer was.
+      // Report the error once the failures have persisted. Report damage sooner, but only after a second
+      // attempt has shown that the object itself is damaged, and not just one transfer.
       if (env.clock.Now() - failing_since >= kFailureTolerance ||
           (absl::IsDataLoss(status) && failures > 0)) {
         status = co_await job->source->Explain(status);
@@ -236,7 +244,8 @@ struct Restorer::Driver {
       co_await job->stop.SleepFor(kRestoreBackoff.JitteredDelay(failures, env.random.Next()));
     }
     if (job->backup && job->backup->log->start_offset > Offset(0)) checkpoints_due = true;
-    // The pause between reports only collects the results of further jobs, and clients wait for the last result.
+    // When the last job has finished, send the report at once, because clients are waiting for the topic. The
+    // pause between reports only serves to collect the results of further jobs.
     if (--active_jobs == 0 && job->report.done) end_of_pause.Notify();
     wake.Notify();
   }
@@ -265,7 +274,9 @@ struct Restorer::Driver {
     for (const backup::Omission& omission : origin.omissions) {
       if (omission.partition == index.value()) fill.omissions.push_back(omission);
     }
-    // A decided transaction of this cluster can have the producer id of an open one that the link has copied.
+    // In a mirror topic, the producer ids come from the source cluster. One of them can equal the id of a
+    // committing producer of the backed-up cluster, so the restore point's list of committing producers must
+    // not be applied.
     fill.commits_decided = !origin.from_mirror;
     fill.has_unlisted_omissions = origin.omissions_overflow;
     if (!job.report.error.empty()) fill.stalled_at = job.failed_at;
@@ -275,8 +286,9 @@ struct Restorer::Driver {
         FillPartition(*partition, *job.backup, *source.downloads, fill, job.stop, job.log_end));
   }
 
-  // Waits until the metadata has `omission`, so that later leaders apply it too and the result names it. The wait has
-  // no limit, because the controller may record the omission at any time once it has been reported.
+  // Reports a range of unreadable offsets to the controller, and waits until the metadata has it. Later
+  // leaders then leave out the same range, and the result of the restore names it. The wait has no time
+  // limit, because the controller may record the range at any time once it has been reported.
   env::Task<Status> Omit(RestoreJob& job, backup::Omission omission) {
     job.report.omission = omission;
     wake.Notify();

@@ -1,6 +1,6 @@
-// Performs a broker's share of all restores. It fills the partitions that the broker leads, and imports the offsets of
-// the groups that it coordinates. The work follows from the metadata alone, and is retried until it succeeds or the
-// topic is deleted.
+// Performs a broker's share of all restores. It copies the backed-up records into the partitions that the
+// broker leads, and imports the offsets of the groups that the broker coordinates. It derives its work from
+// the metadata alone, and retries until the work succeeds or the topic is deleted.
 //
 // Everything runs on the first executor of the environment. Only Publish() may be called on another one.
 #pragma once

@@ -18,14 +18,18 @@ namespace {
 using backup::Operation;
 
 constexpr size_t kMaxBackupRequestBytes = 16 << 10;
-constexpr size_t kMaxBucketRequestBytes = 4 << 10;  // The bucket becomes a part of a setting.
+// A request that names another cluster's bucket has a lower limit, because that description is stored in a
+// topic setting.
+constexpr size_t kMaxBucketRequestBytes = 4 << 10;
 constexpr absl::Duration kJobWait = absl::Milliseconds(50);
 constexpr absl::Duration kJobResultLifetime = absl::Minutes(2);
-// These limits apply to each operation, so that listing cannot prevent a restore. A job holds a whole catalog.
+// These limits on running and finished jobs apply to each kind of operation separately, so that many list
+// requests cannot block a restore. They are low because a running job holds a whole catalog in memory.
 constexpr int kMaxRunningJobs = 2;
 constexpr int kMaxKeptJobs = 64;
 constexpr absl::Duration kRetentionReportLifetime = absl::Seconds(5);
-// Brokers confirm a deletion or the announcement of a replacement with their next heartbeat.
+// A restore waits this long until all brokers have seen the deletion of the earlier topic, or the
+// announcement of its replacement. They normally confirm that with their next heartbeat.
 constexpr absl::Duration kAnnouncementTimeout = absl::Seconds(10);
 constexpr absl::Duration kAnnouncementPollInterval = absl::Milliseconds(100);
 constexpr size_t kCompletionBatchRecords = 200;
@@ -45,7 +49,9 @@ env::Task<StatusOr<VerifyProgress>> VerifyAndReportObjects(const History& histor
   co_return verified;
 }
 
-// A replacement deletes a topic, so it first downloads everything. Other restores only check that the objects exist.
+// Checks the objects that the restore of a topic needs, before the restore begins. If the restore replaces an
+// existing topic, and thus deletes it, all objects are downloaded and verified first. Otherwise it is only
+// checked that they exist.
 env::Task<Status> CheckTopicObjects(const History& history, const LoadedPoint& loaded,
                                     const backup::Request& request, BackupJournal* journal) {
   const bool replaces = request.replacement_id != 0;
@@ -209,7 +215,8 @@ env::Task<Status> BackupService::Perform(Job& job) {
   object_store::ObjectStore* const store = request.bucket ? foreign.get() : context_.stores.own;
   DOHLE_CHECK(store != nullptr);
   StatusOr<History> opened = co_await History::Open(*store, &context_.env.blocking_pool);
-  // Callers take kNotFound to mean that the topic is unknown.
+  // History::Open() returns kNotFound if there is no archive. Change that code, because clients take it to
+  // mean that the topic is unknown.
   if (absl::IsNotFound(opened.status())) co_return FailedPreconditionError("{}", Message(opened.status()));
   if (!opened.ok()) co_return opened.status();
   const History& history = *opened;
@@ -224,15 +231,18 @@ env::Task<Status> BackupService::Perform(Job& job) {
   }
   Catalog catalog;
   const StatusOr<LoadedPoint> loaded = co_await LoadPoint(context_.env, history, request, &catalog);
-  // A point cannot even be loaded without the pack of its metadata.
+  // If the restore point cannot be loaded, the object with its metadata may be damaged. Ask the journal to
+  // check the metadata object of the latest restore point.
   if (!request.bucket && IsUnreadable(loaded.status())) {
     if (const auto last = context_.journal->LastPoint())
       context_.journal->Suspect({{.ranges = {last->metadata}}});
   }
-  // A verification continues without the metadata. Otherwise, the repair of that one pack would make the
-  // backup count as complete again, although no other object has been checked.
+  // A verification continues even if the metadata is unreadable. Otherwise only that one object would be
+  // reported. Once it was repaired, the backup would count as complete again, although no other object had
+  // been checked.
   if (!loaded.ok() && !ContinuesWithoutMetadata(request, loaded.status(), catalog)) co_return loaded.status();
-  // This also proves that the archive is this cluster's own.
+  // Keep the restore point from expiring during this job. Hold() only succeeds while this controller writes
+  // the journal, which also proves that the archive belongs to this cluster.
   PointHold hold;
   if (!request.bucket) {
     DOHLE_CHECK(context_.journal != nullptr);
@@ -279,7 +289,8 @@ env::Task<Status> BackupService::RestoreTopic(const History& history, const Load
   BackupJournal* const journal = request.bucket ? nullptr : context_.journal;
   DOHLE_CO_RETURN_IF_ERROR(co_await CheckTopicObjects(history, loaded, request, journal));
   Status refusal;
-  // The response is false while the restore waits for the brokers.
+  // The decision yields false while the restore must still wait for brokers, and the loop below then repeats
+  // it.
   const auto decide = [&](const controller::DecisionContext& context) {
     refusal = OkStatus();
     // An earlier attempt, for example on another controller, may have succeeded since this job began.
@@ -338,7 +349,8 @@ env::Task<StatusOr<std::string>> BackupService::ServeReport(std::string text) {
     const metadata::TopicImage* topic = image->topics.Find(entry.first);
     return topic == nullptr || !image->configs.Topic(topic->name).contains(kafka::kRestoreSourceProperty);
   });
-  // The response must not wait for the quorum, because a stopping broker waits for its own report.
+  // Complete the restores in a separate task, so that the response does not wait for the quorum. A broker
+  // that is shutting down waits for the response to its report.
   if (!std::exchange(completing_, true))
     env::Spawn(*context_.env.executors.front(), CompleteRestores(running_.Take()));
   co_return response;
@@ -347,7 +359,8 @@ env::Task<StatusOr<std::string>> BackupService::ServeReport(std::string text) {
 env::Task<void> BackupService::CompleteRestores(env::RunningTasks::Hold) {
   const metadata::ImagePtr image = context_.metadata.Current();
   DOHLE_CHECK(completing_);
-  // The decision gets a copy, because it runs in the metadata lane.
+  // The decision below gets a copy of the reports, because it runs in the metadata lane and must not access
+  // `reports_`.
   std::vector<std::pair<TopicId, TopicReports>> ready;
   for (const auto& [id, reports] : reports_) {
     if (IsReadyToComplete(*image, id, reports) || !RecordOmissions(*image, id, reports).empty())

@@ -1,7 +1,8 @@
 // Serves the messages of lib/backup on the active controller, and completes the restores of topics.
 //
-// A forwarded request shares its connection with the broker's heartbeats, so it must not wait for the store. Such
-// work runs as a job, and the caller repeats its request to get the result. All methods run on the first executor.
+// Brokers forward the clients' requests over the connection that also carries their heartbeats, so a request
+// must not wait for the store. Work that needs the store runs as a background job, and the client repeats its
+// request until the response has the result. All methods run on the first executor.
 #pragma once
 
 #include <map>
@@ -22,8 +23,9 @@ class BackupService {
 
   // Returns the encoded response to a backup::Request of a client that may describe the cluster.
   env::Task<std::string> Serve(std::string text, bool may_alter);
-  // Accepts a backup::BrokerReport. Brokers repeat their reports, so the response does not confirm it. The response
-  // is the last offset of the metadata as a decimal number, or kUnavailable unless this node is the active controller.
+  // Accepts a backup::BrokerReport about the progress of restores. Returns the last offset of the metadata as
+  // a decimal number, or kUnavailable if this node is not the active controller. The response does not
+  // confirm that the report has taken effect, because brokers repeat their reports anyway.
   env::Task<StatusOr<std::string>> ServeReport(std::string text);
   // Waits for all tasks. Call it after the store, the metadata log and the listeners have been stopped.
   env::Task<void> Join() { return running_.WaitUntilIdle(); }
@@ -44,8 +46,9 @@ class BackupService {
   env::Task<backup::Response> Poll(backup::Request request);
   env::Task<void> RunJob(env::RunningTasks::Hold, std::shared_ptr<Job> job);
   env::Task<Status> Perform(Job& job);
-  // Checks the objects of the point of `catalog`. If `loaded` is an error, it checks all topics, and the
-  // result is never intact.
+  // Verifies the objects of the restore point in `catalog`. `loaded` is an error if the metadata of that
+  // restore point is unreadable. In that case the method checks all topics, and always reports the restore
+  // point as damaged.
   env::Task<Status> Verify(const History& history, const Catalog& catalog,
                            const StatusOr<LoadedPoint>& loaded, Job& job);
   env::Task<Status> RestoreTopic(const History& history, const LoadedPoint& loaded, Job& job);
@@ -54,7 +57,8 @@ class BackupService {
   const RestoreContext context_;
   std::map<std::string, std::shared_ptr<Job>> jobs_;  // The keys are the encoded requests.
   std::map<TopicId, TopicReports> reports_;
-  // A broker may have restarted with other defaults since its last report, so only recent reports count.
+  // The default retention that each broker has last reported, with the time of that report. Only recent
+  // reports are used, because a broker may have restarted with other defaults since.
   std::map<NodeId, std::pair<env::MonotonicTime, backup::TextMap>> retention_;
   bool completing_ = false;
   env::RunningTasks running_;

@@ -22,10 +22,13 @@ using controller::DecisionContext;
 using metadata::MetadataImage;
 using metadata::RecordList;
 
-// Heartbeats wait for the batches before them, so a batch ends soon after it has this size.
+// A batch of restored metadata ends soon after it has reached this size. Brokers' heartbeats wait behind each
+// batch, so a large one would delay them.
 constexpr size_t kRestoreBatchBytes = 128 << 10;
 
-// Producers may survive with ids that were assigned after the point, or after an earlier restore of that point.
+// Returns the first producer id that the restored cluster assigns. Running producers may still have ids that
+// the old cluster assigned after the restore point, or that an earlier restore of the same restore point has
+// assigned. The result therefore skips a large range of ids, which grows with the age of the restore point.
 ProducerId RestoredProducerId(const LoadedPoint& loaded, int64_t now_ms) {
   constexpr int64_t kSkippedAtOnce = 1'000'000'000;
   constexpr int64_t kSkippedPerMs = 1'000;
@@ -34,7 +37,7 @@ ProducerId RestoredProducerId(const LoadedPoint& loaded, int64_t now_ms) {
   return ProducerId(next + std::min(kSkippedAtOnce + kSkippedPerMs * age_ms, (INT64_MAX - next) / 2));
 }
 
-// Returns the archived levels that `image` does not have.
+// Returns the features whose level differs between `archived` and `image`, each with its level in `archived`.
 std::map<std::string, int16_t> DifferingFeatures(const MetadataImage& archived, const MetadataImage& image) {
   std::map<std::string, int16_t> levels;
   for (const MetadataImage* either : {&archived, &image}) {
@@ -82,7 +85,9 @@ RecordList RestoreBatches::Begin(const DecisionContext& context) {
     if (metadata::ConfigsImage::Resource(key).type == metadata::ConfigResourceType::kTopic)
       rest.configs.by_resource.Erase(key);
   }
-  // The nodes may authenticate each other with the credentials with which they were formatted.
+  // If the new cluster already has a record, such as a SCRAM credential, do not overwrite it with the
+  // archived one. The nodes may be authenticating each other with the credentials with which they were
+  // formatted.
   for (const auto& [identity, record] : context.image.others) rest.others.Erase(identity);
   rest.next_producer_id = RestoredProducerId(loaded_, context.wall_ms);
   rest.producer_ids_allocated = rest.next_producer_id > context.image.next_producer_id;
@@ -92,8 +97,9 @@ RecordList RestoreBatches::Begin(const DecisionContext& context) {
   for (const auto& [id, registration] : context.image.cluster.controllers) quorum.observers.push_back(id);
   RecordList records;
   for (const auto& [name, level] : DifferingFeatures(archived, context.image)) {
-    if (name == metadata::kMetadataVersion)
-      continue;  // The new log has already been written in its own version.
+    // The metadata version is not restored, because the new metadata log has already been written in its own
+    // version.
+    if (name == metadata::kMetadataVersion) continue;
     kafka::UpdateFeaturesRequest request;
     auto& update = request.feature_updates.emplace_back();
     update.feature = name;
@@ -180,7 +186,8 @@ std::vector<std::string> DescribeDifferences(const LoadedPoint& loaded, const Me
 RestoreDemands DemandsOfRestores(const kafka::BrokerSettings& settings, const MetadataImage& image) {
   RestoreDemands demands;
   if (const std::optional<int64_t> point = OldestPointInUse(image)) demands.held_points.push_back(*point);
-  // Only the older points have these records.
+  // While a loss of backed-up records is not acknowledged, no restore point may expire. Only the restore
+  // points from before the loss still have those records.
   for (const kafka::Loss& loss : metadata::LossesIn(image)) {
     if (loss.cause == kafka::LossCause::kBackupTruncated && !loss.acknowledged()) demands.held_points = {0};
   }

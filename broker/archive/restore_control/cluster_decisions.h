@@ -15,7 +15,8 @@ namespace dohle::archive {
 Status CheckRestoreBrokers(const metadata::MetadataImage& image, const kafka::BrokerSettings& settings,
                            const ArchivedMetadata& archived);
 
-// Splits the metadata of a point into batches. A new object can continue after any batch of an earlier one.
+// Turns the metadata of a restore point into batches of records for the new cluster's metadata log. If the
+// controller fails after any batch, the next controller can continue with a new RestoreBatches object.
 class RestoreBatches {
  public:
   // `loaded` must outlive this object, which must outlive the batches.

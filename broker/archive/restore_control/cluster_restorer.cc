@@ -24,7 +24,8 @@ bool HasTopicsToFill(const metadata::MetadataImage& image) {
 bool HasPartialTopics(const metadata::MetadataImage& image, int64_t time_ms) {
   return std::ranges::any_of(image.topics.ids, [&](const auto& topic) {
     const auto result = TopicRestoreOf(image, topic.first, kafka::kRestoreResultProperty);
-    // A topic can also have the result of the restore of an earlier cluster.
+    // Compare the times, because the restored settings of a topic can include the result of an earlier
+    // cluster restore.
     return result && result->with_cluster && result->time_ms == time_ms && result->partial();
   });
 }
@@ -46,7 +47,8 @@ env::Task<void> ClusterRestorer::Run(env::StopSignal& stop) {
       if (!status.ok()) {
         (absl::IsUnavailable(status) ? state.waiting_for : state.error) =
             Message(status).substr(0, kMaxRestoreErrorBytes);
-        // An attempt can make a request for each object of the point.
+        // Pause for about as long as the failed attempt took. An attempt can be expensive, because it may
+        // send a request for each object of the restore point.
         pause = std::clamp(context_.env.clock.Now() - began, kMinRestoreRetryDelay, absl::Minutes(1));
       }
       if (state != *before) co_await Record(*before, state);
@@ -122,7 +124,8 @@ env::Task<Status> ClusterRestorer::Create(backup::ClusterRestore& state) {
   if (!status.ok()) co_return status;
   RestoreBatches batches(*loaded_, state.same_archive);
   controller::DecisionRunner::Decide decide = [&](const controller::DecisionContext& context) {
-    // Another controller may have completed this phase, and the later changes of clients must be kept.
+    // Write nothing if another controller has completed this phase meanwhile. Clients may have changed the
+    // metadata since, and their changes must not be overwritten.
     if (!IsRestoreBefore(context.image, RestorePhase::kTakingOver)) return controller::Changes();
     StatusOr<metadata::RecordList> records = batches.Next(context);
     status = records.status();

@@ -19,14 +19,16 @@ class ClusterRestorer {
   env::Task<void> Run(env::StopSignal& stop);
 
  private:
-  // These methods work on the phase of `state`, and change it to the next one when they have finished.
+  // These methods do the work of the current phase in `state`. When that work is finished, they set
+  // `state.phase` to the next phase.
   env::Task<Status> Advance(backup::ClusterRestore& state);
   env::Task<Status> Select(backup::ClusterRestore& state);
   env::Task<Status> Create(backup::ClusterRestore& state);
 
   // Loads the point that an earlier process has selected.
   env::Task<Status> Reload(const backup::ClusterRestore& state);
-  // Stores and logs `after`, unless another controller has replaced `before`.
+  // Writes the state `after` to the metadata, and logs the change. It does nothing if the stored state is no
+  // longer `before`, because another controller has advanced it.
   env::Task<void> Record(const backup::ClusterRestore& before, const backup::ClusterRestore& after);
 
   const RestoreContext context_;

@@ -19,7 +19,8 @@ env::Task<StatusOr<OlderMetadata>> ReadOlderMetadata(const History& history, Res
   const std::vector<PointSummary>& points = history.points();
   int64_t limit = std::min(point.sequence - 1, point.metadata.pack.sequence);
   for (int attempt = 0; attempt < kMaxOlderMetadataAttempts; ++attempt) {
-    // Only the points after the sequence of a pack can name it.
+    // Take the newest restore point at or below `limit`. A restore point can only refer to a pack with a
+    // lower sequence than its own, so this skips all restore points that share the unreadable metadata.
     const auto after = std::ranges::upper_bound(points, limit, {}, &PointSummary::sequence);
     if (after == points.begin()) break;
     limit = std::prev(after)->sequence - 1;
@@ -46,7 +47,8 @@ void AdaptOlderMetadata(const Catalog& catalog, const std::vector<TopicLife>& li
     if (!life.Contains(catalog.point->sequence)) continue;
     const auto found = known.find(life.name);
     const bool is_new = found == known.end() || found->second.id != life.id;
-    // The coordinators create this topic again with the right settings, and nothing is restored from it.
+    // If the older metadata lacks __transaction_state, leave that topic out. The coordinators create it again
+    // with the right settings, and no records are restored into it.
     if (is_new && life.name == kafka::kTransactionStateTopic) continue;
     ArchivedTopic topic = is_new ? ArchivedTopic{life.id, 1, replication_factor} : found->second;
     metadata::ConfigMap settings = older.image.configs.Topic(life.name);

@@ -19,7 +19,8 @@
 namespace dohle::archive {
 namespace {
 
-// Two lists must fit into the value of one setting.
+// Limits the text that lists the stale partitions of a topic. Two such lists must fit into the value of one
+// topic setting.
 constexpr size_t kMaxStaleRangesBytes = 12'000;
 
 std::string DescribeCause(StaleCause cause) {
@@ -109,7 +110,8 @@ env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history
   query.group_offsets = request.group_offsets;
   query.allow_partial = request.allow_partial;
   if (request.operation == backup::Operation::kList) query.known_damage = KnownDamage::kAssume;
-  // A verification reads the objects itself, so known damage must not make it refuse the point.
+  // A verification reads all objects itself. Damage that the journal has already recorded must therefore not
+  // prevent the selection of the restore point.
   if (request.operation == backup::Operation::kVerify)
     query.known_damage = request.allow_partial ? KnownDamage::kAssume : KnownDamage::kIgnore;
   query.now_ms = env.clock.WallTimeMs();
@@ -159,7 +161,8 @@ env::Task<StatusOr<backup::Response>> ListPoints(env::Env& env, const History& h
     response.periods.push_back(
         {first.sequence, last.sequence, first.time_ms, last.time_ms, first.complete()});
   request.allow_partial = true;
-  // The list must show the points that remain usable when the end of the journal is damaged.
+  // The response describes the latest restore point by default. If the end of the journal is damaged,
+  // describe the last one that can still be loaded, so that the request does not fail.
   const std::vector<PointSummary>& points = history.points();
   const auto usable = std::find_if(points.rbegin(), points.rend(),
                                    [](const PointSummary& point) { return !point.unreplayable; });
@@ -202,7 +205,8 @@ env::Task<StatusOr<LoadedPoint>> PlanClusterRestore(env::Env& env, const kafka::
     if (!history.damage().ok())
       co_return DataLossError("{} Restore into a cluster that has another prefix.",
                               Message(history.damage()));
-    // The journal recognises its own reset by the cluster id.
+    // The new cluster needs an id that this archive has not seen. The journal uses the cluster id to
+    // recognize that a cluster has already reset the catalog, and would skip the reset for a known id.
     if (history.state().last.cluster_id == cluster_id ||
         std::ranges::count(history.state().window.resets, cluster_id, &CatalogReset::cluster_id) > 0) {
       co_return FailedPreconditionError(
@@ -213,7 +217,8 @@ env::Task<StatusOr<LoadedPoint>> PlanClusterRestore(env::Env& env, const kafka::
     const ResetRequest reset{loaded.archive_id, loaded.point().sequence, RequestedRestoreTime(settings),
                              settings.dohle_restore_take_over_from};
     target = CheckReset(history.state(), reset);
-    // The new cluster would take the keys of lost commits, and delete the objects that only they name.
+    // Make sure that the newest commits of the journal have not been lost. The new cluster would write its
+    // own commits under their keys, and would then delete the objects that only the lost commits refer to.
     if (target.ok() && !request.allow_partial) target = co_await history.CheckNewestCommits();
     if (absl::IsDataLoss(target))
       co_return DataLossError("{} To give up the records of those commits, set dohle.restore.allow.partial.",
@@ -266,7 +271,8 @@ std::string StaleRanges(const std::vector<StalePartition>& stale, const TopicId&
   for (auto next = entries.begin(); next != entries.end();) {
     const int64_t first = next->partition.index.value();
     int64_t last = first;
-    // The last range of a very long list covers all remaining entries, so no stale partition is concealed.
+    // If the text has become too long, one last range covers all remaining entries. That range can include
+    // partitions that are not stale, but it omits none that is.
     const bool full = text.size() > kMaxStaleRangesBytes;
     while (++next != entries.end() && (full || next->partition.index.value() == last + 1))
       last = next->partition.index.value();

@@ -23,8 +23,9 @@ struct LoadedPoint {
   std::string owner;
   Catalog catalog;
   ArchivedMetadata metadata;
-  int64_t older_metadata_ms =
-      -1;  // It is set if `metadata` stems from an earlier point (see older_metadata.h).
+  // If the metadata of this restore point was unreadable, `metadata` comes from an earlier one, and this is
+  // the time of that earlier restore point (see older_metadata.h). Otherwise it is -1.
+  int64_t older_metadata_ms = -1;
   std::vector<StalePartition> stale;  // It is limited to the selected topics.
   std::set<TopicId> lost_chunks;  // The topics in which CheckClusterObjects() has found an unusable chunk.
 };
@@ -36,38 +37,47 @@ struct RestoreStores {
   object_store::ObjectStore* source = nullptr;
 };
 
-// Returns the point that `request` selects, which has the requested topic. The errors are those of History.
-// The operations kList and kVerify do not recheck unusable objects. kVerify accepts a point that needs them,
-// so its caller must set VerifyOptions::read_known_damage. All other operations select as a restore does.
-// Unless `catalog` is null, it receives the catalog of the point, even if the metadata is unreadable.
+// Selects and loads the restore point that `request` asks for. If the request names a topic, the result
+// contains it. The errors are those of History. Unless `catalog` is null, it receives the catalog of the
+// restore point, even if the metadata then proves unreadable.
+//
+// If the journal lists objects of the restore point as unusable, they are normally read again to see whether
+// they have been recovered. The operations kList and kVerify skip that step. kVerify accepts such a restore
+// point, so its caller must check those objects by setting VerifyOptions::read_known_damage.
 env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history, backup::Request request,
                                            Catalog* catalog = nullptr);
 
-// Returns true if `request` is a verification, and LoadPoint() has returned `error` only because the metadata is
-// unreadable. The caller must then check the objects of `catalog`, because that error could hide further damage.
+// Returns true if `request` is a verification, and LoadPoint() has returned `error` only because the metadata
+// of the restore point is unreadable. The caller must then still check the objects of `catalog`, because they
+// could be damaged too.
 bool ContinuesWithoutMetadata(const backup::Request& request, const Status& error, const Catalog& catalog);
 
 // Returns the response to backup::Operation::kList.
 env::Task<StatusOr<backup::Response>> ListPoints(env::Env& env, const History& history,
                                                  backup::Request request);
 
-// Checks that the objects of the point exist. With `allow_partial`, unusable ones only set `loaded.lost_chunks`.
+// Checks that the objects of the restore point exist. An unusable object is an error, unless `allow_partial`
+// is true. In that case, the topics with unusable chunks are added to `loaded.lost_chunks`.
 env::Task<Status> CheckClusterObjects(const History& history, LoadedPoint& loaded, bool allow_partial);
 
-// Returns the point that dohle.restore.* selects, once CheckClusterObjects() has passed, and it is certain that the new
-// cluster may use its own prefix. On the prefix of the source, it also fails like CheckReset().
-// `cluster_id` is that of the new cluster, or empty if it is unknown.
+// Loads the restore point that the settings dohle.restore.* select, and checks that the cluster can be
+// restored from it. Its objects must pass CheckClusterObjects(). If the new cluster has its own prefix in the
+// bucket, that prefix must hold no archive. If it continues on the prefix of the source, CheckReset() must
+// pass instead. `cluster_id` is the id of the new cluster, or empty if it is unknown.
 env::Task<StatusOr<LoadedPoint>> PlanClusterRestore(env::Env& env, const kafka::BrokerSettings& settings,
                                                     RestoreStores stores, std::string cluster_id);
 
 // Returns dohle.restore.time, or nothing if it is empty. The configuration must have been validated.
 std::optional<int64_t> RequestedRestoreTime(const kafka::BrokerSettings& settings);
 
-// Describes `topic` with its settings, or all but the internal topics if it is empty. It omits the attachments.
+// Describes the restore point for a client. The result lists `topic` with its settings. If `topic` is empty,
+// it lists all topics except the internal ones, without their settings. It omits the attachments (see
+// AttachmentsOf()).
 backup::Plan DescribePoint(const LoadedPoint& loaded, std::string_view topic = {});
 backup::TextMap AttachmentsOf(const LoadedPoint& loaded);
 
-// These functions need a sorted list. The first one returns a text such as "0-2,7" for the entries of `topic`.
+// For both functions, `stale` must be sorted. StaleRanges() returns the stale partitions of `topic` as a text
+// such as "0-2,7". DescribeStale() groups all stale partitions by topic and cause.
 std::string StaleRanges(const std::vector<StalePartition>& stale, const TopicId& topic);
 std::vector<backup::StalePartitions> DescribeStale(const std::vector<StalePartition>& stale,
                                                    const std::map<TopicId, std::string>& names);

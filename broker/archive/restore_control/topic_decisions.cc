@@ -24,7 +24,8 @@ using metadata::ConfigResourceType;
 using metadata::MetadataImage;
 using metadata::RecordList;
 
-// The value of a setting has at most 32,767 bytes, and the origin still grows a little at the end of a restore.
+// The limit for the encoded backup::TopicRestore, which is stored in a topic setting. A setting can hold at
+// most 32,767 bytes, and the value still grows a little at the end of a restore.
 constexpr size_t kMaxOriginBytes = 32'000;
 constexpr int64_t kMinRetentionHoldMs = 3'600'000;
 constexpr int64_t kEpochClockStartSeconds = 1'767'225'600;  // The start of the year 2026.
@@ -34,9 +35,10 @@ int64_t NumberSetting(const metadata::ConfigMap& settings, std::string_view name
   return found == settings.end() ? otherwise : ParseNumber<int64_t>(found->second).value_or(otherwise);
 }
 
-// Clients ignore a leader whose epoch is below one that they have seen. They may have seen elections after the
-// point, or an earlier restore of the same point, so the result also grows by one each second.
-// `replaced` may be null.
+// Returns the first leader epoch for a restored topic. Clients ignore a leader whose epoch is below one that
+// they have already seen. They may have seen elections after the restore point, or an earlier restore of the
+// same restore point. The result therefore exceeds all archived epochs, and also grows by one with each
+// second of wall time. `replaced` is the existing topic that the restore replaces, or null.
 StatusOr<LeaderEpoch> RestoredLeaderEpoch(const LoadedPoint& loaded, const TopicId& topic,
                                           const metadata::TopicImage* replaced, int64_t now_ms) {
   const int64_t point_seconds = loaded.point().time_ms / 1000;
@@ -64,7 +66,8 @@ StatusOr<LeaderEpoch> RestoredLeaderEpoch(const LoadedPoint& loaded, const Topic
   return LeaderEpoch(static_cast<int32_t>(epoch));
 }
 
-// Returns the retention settings that `topic` had from the brokers of the archived cluster.
+// Returns the default retention settings of the archived cluster's brokers that applied to `topic`, because
+// it did not set its own.
 metadata::ConfigMap InheritedSettings(const MetadataImage& archived, const std::string& topic) {
   if (kafka::IsInternalTopic(topic)) return {};
   metadata::ConfigMap inherited = ArchivedRetentionDefaults(archived);
@@ -91,17 +94,21 @@ bool IsDefaultOfAllReplicas(const metadata::TopicImage& topic, const BrokerReten
   return true;
 }
 
-// The settings are not validated again, because an obsolete one must not prevent a restore.
+// Returns the settings for the restored topic `target`. The archived settings are not validated again,
+// because an obsolete one must not prevent a restore.
 metadata::ConfigMap RestoredSettings(const DecisionContext& context, const LoadedPoint& loaded,
                                      const std::string& target, backup::TopicRestore origin) {
   metadata::ConfigMap settings = loaded.metadata.image.configs.Topic(origin.source_topic);
-  // The defaults of this cluster's brokers are unknown here, and could remove the restored records.
+  // Store the old brokers' default retention as explicit settings of the topic. The defaults of this
+  // cluster's brokers are unknown here, and a shorter retention could delete the restored records.
   for (const auto& [name, value] : InheritedSettings(loaded.metadata.image, origin.source_topic)) {
     settings[name] = value;
     origin.inherited_settings.push_back(name);
   }
   origin.from_mirror = settings.erase(std::string(kafka::kLinkSourceProperty)) > 0;
-  // The promotion belongs to the name. Without it, a Topic would remove the settings that the link has copied.
+  // If the topic was promoted from a mirror, the record of that promotion is kept only under the same name.
+  // Without the record, the operator's Topic resource of that name would remove the settings that the cluster
+  // link has copied.
   if (target != origin.source_topic) settings.erase(std::string(kafka::kLinkResultProperty));
   settings.erase(std::string(kafka::kRestorePendingProperty));
   if (!origin.with_cluster) settings.erase(std::string(kafka::kRestoreResultProperty));
@@ -148,8 +155,10 @@ int32_t CountFinished(const MetadataImage& image, const TopicReports& reports, b
 
 std::string AllPartitions(int32_t count) { return count == 1 ? "0" : fmt::format("0-{}", count - 1); }
 
-// A replica that has followed an earlier leader and is not in sync may already have the records that the current
-// leader cannot read. Their epochs are equal, so it would keep them, and would miss the markers of the omission.
+// Returns true if the leader of `partition` may leave out unreadable offsets now. That requires that it is
+// the first leader of the restored topic, or that all replicas are in sync. Otherwise a replica that is not
+// in sync may have received those records from an earlier leader. The leader epochs would be equal, so that
+// replica would keep the records, and would miss the abort markers that replace them.
 bool MayOmit(const metadata::PartitionRegistration& partition, const backup::TopicRestore& origin) {
   return partition.leader_epoch.value() == origin.first_leader_epoch ||
          partition.isr.size() == partition.replicas.size();
@@ -204,7 +213,8 @@ Status CheckReplacement(const MetadataImage& image, const kafka::BrokerSettings&
         "The topic {} cannot be replaced, because delete.topic.enable is false. Choose another name.",
         request.target_topic);
   }
-  // A client has usually created the topic again after a deletion, and the user wants its predecessor.
+  // Refuse to replace a topic with its own latest backup. Such a request usually means that the topic was
+  // deleted and a client has created it again, and that the user wants the deleted topic back.
   if (request.point < 0 && request.time_ms < 0 &&
       loaded.metadata.topics.at(request.topic).id == existing->id) {
     return FailedPreconditionError(
@@ -276,14 +286,17 @@ Status AppendRestoredTopic(const DecisionContext& context, const LoadedPoint& lo
     origin.stale_offsets_partitions = StaleRanges(loaded.stale, offsets->second.id);
     if (const auto shares = topics.find(kafka::kShareGroupStateTopic); shares != topics.end())
       origin.share_state_topic_id = shares->second.id;
-    // If the topic was itself being restored at the point, its offsets may not have been imported yet. A partition of
-    // __share_group_state can hold the states of any group.
+    // In two cases, the offsets of any group may be out of date, so all partitions of __consumer_offsets are
+    // reported as stale. If the topic was itself being restored at the restore point, its offsets may not
+    // have been imported yet. If a partition of __share_group_state is stale, it can hold the state of any
+    // share group.
     if (std::ranges::count(loaded.stale, StalePartition{{source.id}, StaleCause::kRestoring}) > 0 ||
         !StaleRanges(loaded.stale, origin.share_state_topic_id).empty()) {
       origin.stale_offsets_partitions = AllPartitions(offsets->second.partitions);
     }
   }
-  // Fenced brokers count too, so that a restart does not cost the topic a replica.
+  // The replication factor is limited to the number of registered brokers. Fenced brokers count too, so that
+  // a broker that is just restarting does not lower the replication factor permanently.
   const auto replicas = static_cast<int16_t>(
       std::clamp<int64_t>(std::ssize(context.image.cluster.brokers), 1, source.replication_factor));
   if (replicas < source.replication_factor) origin.lowered_replication_factor = replicas;
@@ -382,7 +395,8 @@ RecordList RecordOmissions(const MetadataImage& image, const TopicId& id, const 
     origin->omissions.pop_back();
     break;
   }
-  // A leader may already have applied a listed omission, so none is ever removed.
+  // The list of omitted ranges only grows, because a leader may already have left a listed range out of its
+  // log.
   DOHLE_CHECK(origin->omissions.size() >= listed);
   std::ranges::sort(origin->omissions);
   if (origin->omissions.size() > listed || origin->omissions_overflow)
@@ -431,7 +445,8 @@ RecordList CompleteTopicRestore(const DecisionContext& context, const TopicId& i
     origin.stale_offsets_partitions =
         AllPartitions(context.image.topics.Find(kafka::kConsumerOffsetsTopic)->partition_count());
   }
-  // The record of a cluster restore already names the point of all its topics.
+  // Store the result of the restore in the topic's settings. A complete topic of a cluster restore needs
+  // none, because the cluster's own record names the restore point.
   if (!origin.with_cluster || origin.partial())
     records.push_back(ConfigChange(resource, kafka::kRestoreResultProperty, backup::Encode(origin)));
   records.push_back(ConfigChange(resource, kafka::kRestoreSourceProperty, std::nullopt));
