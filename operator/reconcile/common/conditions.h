@@ -1,7 +1,8 @@
 // Declares the types and the reasons of the conditions of all kinds. Scripts and alerts depend on these values.
 //
-// A reason stands for a remedy, and the message has the details. Reuse the reason whose remedy fits, because users must
-// learn every one. tests/tidy limits their number, and checks that docs/reference/conditions.md explains exactly these.
+// Each reason stands for one remedy, and the condition's message gives the details. Users must learn every
+// reason, so reuse an existing one if its remedy fits. A check in tests/tidy limits the number of reasons,
+// and verifies that docs/reference/conditions.md explains exactly those that are declared here.
 #pragma once
 
 #include <string_view>
@@ -123,7 +124,8 @@ inline constexpr char kReasonRestoreFailed[] = "RestoreFailed";
 inline constexpr char kReasonPartiallyRestored[] = "PartiallyRestored";
 inline constexpr char kReasonMirrorFailed[] = "MirrorFailed";
 
-// On Topics: the number of partitions that the user wants even if the growth harms a client.
+// A user sets this annotation on a Topic to approve a partition count, even if adding the partitions would
+// harm a client.
 inline constexpr std::string_view kApprovePartitionsAnnotation = "dohle.dev/approve-partitions";
 
 }  // namespace dohle::reconcile

@@ -10,7 +10,7 @@
 
 namespace dohle::reconcile {
 
-// An event that a pure function has decided on, and that its driver records.
+// An event as plain data. A pure function returns it, and the caller records it with an EventSink.
 struct ResourceEvent {
   bool warning = false;
   std::string reason;  // One word in CamelCase.

@@ -1,5 +1,6 @@
-// The operator measures each duration on its own monotonic clock. A process that has just started has measured
-// nothing yet, so this header provides the one estimate that it may take from the timestamp of another machine.
+// The operator normally measures durations on its own monotonic clock, because the clocks of other machines
+// may be wrong. Just after its start, however, it has measured nothing. For that case, this header derives a
+// lower bound for the age of an event from another machine's timestamp.
 #pragma once
 
 #include <algorithm>
@@ -7,7 +8,8 @@
 
 namespace dohle::reconcile {
 
-// One clock may be ten minutes ahead while the other is ten minutes behind.
+// The largest difference that the operator assumes between the clocks of two machines. One clock may be ten
+// minutes ahead while the other is ten minutes behind.
 inline constexpr int64_t kMaxClockDifferenceMs = 20 * 60'000;
 
 // Returns the time that has certainly passed since another machine wrote the timestamp `written_ms`. `now_ms` is the

@@ -24,7 +24,8 @@ inline std::string AsSentence(std::string clause) {
   return clause;
 }
 
-// Limits a text from outside to printable ASCII of a length that a status may contain.
+// Makes a text from an untrusted source fit for a status. Cuts it to 1,000 bytes, and replaces each byte that
+// is not printable ASCII with '?'.
 inline std::string StatusText(std::string_view text) {
   std::string limited(text.substr(0, 1000));
   for (char& c : limited) c = c < ' ' || c > '~' ? '?' : c;

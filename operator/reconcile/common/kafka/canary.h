@@ -27,9 +27,11 @@ struct CanaryResult {
 };
 
 // Returns a replica assignment for the canary topic, in which the preferred leader of partition i is
-// `brokers[i]`. Each replica list is copied from an existing partition in `topics`, so that the canary never
-// prevents brokers from restarting together when the other topics allow it. Returns an empty vector if some
-// broker is not the preferred leader of any partition with exactly `replicas` replicas.
+// `brokers[i]`. Returns an empty vector if one of the brokers is not the preferred leader of any partition in
+// `topics` that has exactly `replicas` replicas.
+//
+// Brokers can restart together only if they do not share too many replicas of a partition. Each replica list
+// is therefore copied from an existing partition, so that the canary adds no restriction of its own.
 std::vector<std::vector<NodeId>> AssignCanaryReplicas(
     const std::vector<kafka::client::TopicDescription>& topics, const std::vector<NodeId>& brokers,
     size_t replicas);

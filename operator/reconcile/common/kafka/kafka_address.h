@@ -32,10 +32,12 @@ struct ClientSecurity {
 struct KafkaAddress {
   std::string bootstrap;                           // It has the form "host:port,host:port".
   std::shared_ptr<const ClientSecurity> security;  // Null for plaintext without authentication.
-  // The uid of the Cluster if `bootstrap` is a Pod's IP address, which a Pod of another Cluster may get next.
-  // A client remembers the brokers that it has discovered, so two Clusters must never share one.
+  // If `bootstrap` is the IP address of a Pod, this is the uid of the Pod's Cluster. Kubernetes may later
+  // give the same address to a Pod of another Cluster. The uid keeps the two Clusters from sharing a cached
+  // client, which would still remember the brokers of the first one.
   std::string cluster_uid = {};
-  // The "namespace/name" to which the responses are charged (see k8s/namespace_shares.h).
+  // Identifies the cluster as "namespace/name". The memory for its responses counts against the limit of that
+  // namespace (see k8s/namespace_shares.h).
   std::string owner = {};
 
   // Compares the credentials by value, so reading an unchanged Secret again yields an equal address.

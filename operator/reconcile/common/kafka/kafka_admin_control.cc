@@ -22,11 +22,13 @@ namespace {
 namespace client = kafka::client;
 
 constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
-// It exceeds the time in which a quorum replaces a frozen leader.
+// The timeout for the requests of ConfirmQuorum(). It is longer than a quorum needs to replace a frozen
+// leader.
 constexpr absl::Duration kQuorumTimeout = absl::Seconds(7);
 
-// Returns true if fetching a setting of a topic failed and must be retried. A deleted topic needs
-// no protection. A missing permission is permanent, so reporting it would block all work on the cluster.
+// Returns true if fetching a setting of a topic has failed and must be retried. Two errors do not count. If
+// the topic was deleted, its settings no longer matter. If the operator lacks the permission, a retry would
+// fail too, and reporting the error would block all work on the cluster.
 bool IsFailedFetch(const StatusOr<std::string>& value) {
   return !value.ok() && !absl::IsNotFound(value.status()) && !absl::IsPermissionDenied(value.status());
 }
@@ -131,7 +133,9 @@ QuorumInfo ToQuorum(const client::QuorumDescription& quorum) {
   return info;
 }
 
-// The broker must just have responded to another request, so that a failure can be blamed on the quorum.
+// Describes the metadata quorum, or returns NoQuorumLeaderError() if the broker cannot confirm that it has a
+// leader. Call this function just after the broker has responded to another request. Only then does a failure
+// point to the quorum and not to the broker.
 env::Task<StatusOr<client::QuorumDescription>> DescribeLedQuorum(client::ClusterAdmin& admin) {
   StatusOr<client::QuorumDescription> quorum = co_await admin.DescribeQuorum();
   if (absl::IsPermissionDenied(quorum.status())) co_return quorum;
@@ -140,8 +144,9 @@ env::Task<StatusOr<client::QuorumDescription>> DescribeLedQuorum(client::Cluster
   co_return quorum;
 }
 
-// Records the lowest throttle that is set for `broker` itself. The effective value would not do, because a broker
-// can still report an earlier cluster-wide default.
+// If throttle rates are set for `broker` individually, stores the lower one in Topology::broker_throttles.
+// Inherited rates are not read, because a broker can still report an earlier cluster-wide default, which
+// would look like an override.
 env::Task<void> AddOwnThrottle(client::ClusterClient& cluster, NodeId broker, Topology* topology) {
   std::vector<std::string> keys = {std::string(kLeaderThrottle), std::string(kFollowerThrottle)};
   client::ClusterAdmin admin(cluster);
@@ -168,9 +173,11 @@ env::Task<void> AddBrokerThrottles(client::ClusterClient& cluster, Topology* top
   co_await env::ForEachBounded(serving.size(), kConcurrentRequests, add);
 }
 
-// Asks `leader` about the `topics` at `positions`, and adopts its description of the partitions that have left it. A
-// broker learns of its replica before it can lead, so such a description is the newer one. Any other difference may
-// mean that the leader's own metadata is stale.
+// Corrects `topics` where it still names `leader` as the leader of a partition that was reassigned to other
+// brokers. The function asks `leader` to describe the topics at the indexes `positions`, and copies each
+// partition for which `leader` reports that it is no longer a replica. A broker learns of its replica before
+// it can lead, so that description must be the newer one. Other differences are ignored, because the metadata
+// of `leader` may itself be stale.
 env::Task<void> AdoptMovesFromLeader(client::ClusterClient& cluster, NodeId leader,
                                      std::set<uint32_t> positions,
                                      std::vector<client::TopicDescription>* topics) {
@@ -193,7 +200,8 @@ env::Task<void> AdoptMovesFromLeader(client::ClusterClient& cluster, NodeId lead
   }
 }
 
-// Corrects `topics`, from which `topology` was built, where a leader lacks its log because of a finished move.
+// If a partition's leader reports no log for it, the partition may just have been reassigned to other
+// brokers. This function asks each such leader and corrects `topics`, from which `topology` was built.
 env::Task<void> AskLeadersWithoutLog(client::ClusterClient& cluster, const Topology& topology,
                                      std::vector<client::TopicDescription>* topics) {
   const std::vector<bool> lacking = FindLeadersWithoutLog(topology);
@@ -264,7 +272,8 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
   // Log directory sizes are optional. The rest of the topology is valid without them.
   const client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
   Topology topology = TopologyOf(description, topics, reassignments, quorum, dirs);
-  // A leader also lacks its log if the partition was moved or deleted after the topics were listed.
+  // If a leader has reported no log for its partition, the partition may have been moved or deleted after the
+  // topics were listed. List them again to rule that out.
   const std::vector<bool> lacking = FindLeadersWithoutLog(topology);
   if (std::ranges::count(lacking, true) > 0) {
     DOHLE_CO_ASSIGN_OR_RETURN(const auto later_moves, co_await kafka->cluster_admin.ListReassignments());
@@ -288,7 +297,8 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
     const auto is_own = [](const auto& topic) { return IsOperatorList(topic.second); };
     const auto& lists = topology.throttled_topics;
     if (!cache->lists_due_until) cache->lists_due_until = clock_.Now();
-    // A broker can report a list late, so one observation without lists is not enough after a rate.
+    // A broker can report a topic's list of throttled replicas late, so one observation without lists does
+    // not prove that none is left. Keep fetching them for a while after the last sign of a throttle.
     if (has_rate || !lists || std::ranges::any_of(*lists, is_own))
       cache->lists_due_until = clock_.Now() + kTopicConfigCacheTtl;
   }
@@ -333,8 +343,8 @@ env::Task<void> AddThrottledTopics(client::ClusterAdmin& admin, Topology* topolo
   const auto values = co_await admin.DescribeTopicConfig(std::move(names), kThrottledReplicas);
   std::map<std::string, std::string> throttled;
   for (size_t i = 0; i < values.size(); ++i) {
-    // A topic that was deleted in the meantime has no throttle. Neither has a topic that the operator is not
-    // authorized to describe, because the operator cannot have set one.
+    // Two errors mean that the topic counts as not throttled. Either it was deleted in the meantime, or the
+    // operator may not describe it and therefore cannot have throttled it.
     if (IsFailedFetch(values[i])) co_return;
     if (values[i].ok() && !values[i]->empty()) throttled[topology->topics[i].name] = *values[i];
   }
@@ -381,8 +391,8 @@ env::Task<Status> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin
   const bool fresh = now - cache->fetched_at < kTopicConfigCacheTtl;
   std::vector<std::string> unknown;
   for (const TopicInfo& topic : topology->topics) {
-    // The operator changes the value of the transaction log itself, and would repeat that step while the old
-    // value is cached.
+    // The operator itself changes min.insync.replicas of __transaction_state. If the old value were cached,
+    // the operator would repeat that change until the cache expired.
     const bool cacheable = topic.name != "__transaction_state";
     if (!fresh || !cacheable || !cache->min_in_sync_replicas.contains(topic.name))
       unknown.push_back(topic.name);

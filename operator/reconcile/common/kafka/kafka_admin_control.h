@@ -46,11 +46,13 @@ class KafkaAdminControl : public KafkaControl {
     std::string cluster_id;
     env::MonotonicTime used_at, fetched_at;
     StringMap<int32_t> min_in_sync_replicas;
-    // The time until which the lists of throttled replicas are fetched even without a rate.
+    // Until this time, Observe() fetches each topic's list of throttled replicas even if no throttle rate is
+    // set, so that leftover lists are found. It is unset before the first fetch.
     std::optional<env::MonotonicTime> lists_due_until;
     RecentMoves moves;
   };
-  // Returns the cache for the cluster at `address`. It is empty if the cluster has reported another id before.
+  // Returns the cache for the cluster at `address`. If `cluster_id` differs from the id that the cluster
+  // reported before, the cache is first replaced with an empty one.
   std::shared_ptr<Cache> CacheOf(const KafkaAddress& address, const std::string& cluster_id);
   // Sets min_in_sync_replicas for each topic in `topology`. Only values that are missing from the cache or
   // too old are fetched.
@@ -58,17 +60,19 @@ class KafkaAdminControl : public KafkaControl {
 
   KafkaClients& clusters_;
   const env::Clock& clock_;
-  // The key is KafkaAddress::owner, because a forged broker can report any cluster id.
+  // The key is KafkaAddress::owner. The cluster id would be an unsafe key, because a tenant could run a fake
+  // broker that reports the id of another cluster.
   std::map<std::string, std::shared_ptr<Cache>> caches_;
 };
 
 // Combines the responses of a cluster into one Topology. Entries of `reassignments` and `dirs` whose
 // partition is not in `topics` are ignored.
 //
-// The caller must fetch `reassignments` before `topics`. A reassignment that completes between the two
-// requests is then recognized and ignored if it removed a replica. One that only added replicas is reported
-// as still in progress. In the opposite order, temporary replicas would look permanent. That can still
-// happen for one observation if a reassignment starts between the two requests.
+// The caller must fetch `reassignments` before `topics`. In the opposite order, the temporary replicas of a
+// reassignment that completes between the two requests would look permanent. In this order, such a
+// reassignment is recognized as complete if it removed a replica, and is otherwise reported as still in
+// progress. If a reassignment starts between the two requests, its temporary replicas still look permanent
+// for one observation.
 Topology TopologyOf(const kafka::client::ClusterDescription& cluster,
                     const std::vector<kafka::client::TopicDescription>& topics,
                     const std::vector<kafka::client::OngoingReassignment>& reassignments,

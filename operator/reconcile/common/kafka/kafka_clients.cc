@@ -14,7 +14,7 @@ constexpr absl::Duration kRequestTimeout = absl::Seconds(10);
 constexpr absl::Duration kMaxRetryPause = absl::Seconds(1);
 constexpr absl::Duration kIdle = absl::Minutes(1);
 
-// Charges the responses of one client to the share of its namespace.
+// Counts the responses of one client against the limits of its namespace on memory and processor time.
 class ResponseCharger final : public kafka::client::ResponseGate {
  public:
   ResponseCharger(k8s::NamespaceShares& shares, std::string owner)
@@ -24,7 +24,8 @@ class ResponseCharger final : public kafka::client::ResponseGate {
     return Charge(peer, key, bytes);
   }
   absl::Duration Pause() override { return shares_.PaceResponse(owner_); }
-  // The operator decodes one response at a time, and frees it at once if it is refused.
+  // Decoding may use a large part of the namespace's memory limit, because the operator decodes only one
+  // response at a time and frees a refused response at once.
   size_t MaxDecodedBytes() const override { return shares_.share() / 4; }
   Status AdmitDecoded(const env::Endpoint& peer, kafka::ApiKey key, size_t bytes,
                       const kafka::DecodeLimit& limit) override {
@@ -40,12 +41,17 @@ class ResponseCharger final : public kafka::client::ResponseGate {
   }
 
  private:
-  // The reconcilers of Clusters and Topics and the measurements each derive their own state from the metadata. The
-  // content of another response exists twice while it replaces its predecessor.
+  // These factors estimate how many copies of a response the operator keeps in memory. The largest response
+  // of a cluster counts four times, because the Cluster reconciler, the Topic reconciler and the measurements
+  // each derive their own state from the metadata. Other responses count twice, because the old and the new
+  // content both exist during an update.
   static constexpr size_t kLargestCopies = 4, kCopies = 2;
-  static constexpr size_t kSmallBytes = 4096;  // A single group may be polled without a listing.
+  // A smaller response is not added to `group_bytes_`. Only ListGroups resets that sum, so it would otherwise
+  // keep growing while the operator polls a single group.
+  static constexpr size_t kSmallBytes = 4096;
 
-  // The listed groups are queried in any number of batches.
+  // Returns true if a response is added to `group_bytes_`. After listing the groups, the operator queries
+  // them in any number of batches, so the sum of those responses counts, and not only the largest.
   static bool AddsToGroups(kafka::ApiKey key, size_t bytes) {
     using enum kafka::ApiKey;
     return bytes >= kSmallBytes &&
@@ -106,7 +112,8 @@ StatusOr<std::shared_ptr<KafkaClient>> KafkaClients::Get(const KafkaAddress& add
   options.connection.request_timeout = kRequestTimeout;
   options.max_backoff = kMaxRetryPause;
   ChargeResponses(shares_, address.owner, options);
-  // The observer tries one broker after the other. Each attempt could otherwise wait for the same frozen broker.
+  // The observer passes one broker after the other as the bootstrap address. If the client were free to pick
+  // another broker, every attempt could wait for the same frozen one.
   options.prefer_bootstrap = true;
   DOHLE_ASSIGN_OR_RETURN(
       std::shared_ptr<KafkaClient> client,

@@ -29,7 +29,8 @@ struct KafkaClient {
       : client(transport, executor, std::move(bootstrap), std::move(options)),
         admin(client),
         cluster_admin(client) {}
-  std::unique_ptr<env::Transport> namespace_transport;  // It is null if the lookups of names are not limited.
+  // The transport that limits the namespace's concurrent DNS lookups. It is null if they are not limited.
+  std::unique_ptr<env::Transport> namespace_transport;
   // The TLS and SASL layers that `client` connects through. It is null for plaintext.
   std::unique_ptr<env::Transport> secure_transport;
   kafka::client::ClusterClient client;
@@ -37,15 +38,17 @@ struct KafkaClient {
   kafka::client::ClusterAdmin cluster_admin;
 };
 
-// Creates a client that no cache shares. It connects on its first request. `transport`, `pool` and `executor`
-// must outlive it. Returns kInvalidArgument if the bootstrap string is malformed or the credentials are
-// unusable. If `lookups` is set, it limits the lookups of names for the namespace of `address.owner`.
+// Creates a client outside the cache. The client connects on its first request. `transport`, `pool` and
+// `executor` must outlive it. Returns kInvalidArgument if the bootstrap string is malformed or the
+// credentials are unusable. If `lookups` is set, the client's DNS lookups count against the limit for the
+// namespace of `address.owner`.
 StatusOr<std::shared_ptr<KafkaClient>> MakeKafkaClient(env::Transport& transport, env::BlockingPool& pool,
                                                        env::Executor& executor, const KafkaAddress& address,
                                                        kafka::client::ClusterClientOptions options,
                                                        LookupTurns* lookups = nullptr);
 
-// Makes `options` charge all responses to `owner`. It does nothing if `shares` is null.
+// Changes `options` so that the client's responses count against the memory limit for the namespace of
+// `owner` (see k8s/namespace_shares.h). Does nothing if `shares` is null.
 void ChargeResponses(k8s::NamespaceShares* shares, std::string owner,
                      kafka::client::ClusterClientOptions& options);
 

@@ -48,8 +48,10 @@ class KafkaControl {
   virtual env::Task<StatusOr<std::vector<NodeId>>> ServingBrokers(KafkaAddress /*bootstrap*/) {
     co_return MakeStatus(StatusCode::kUnimplemented, "the brokers cannot be listed");
   }
-  // Succeeds if the broker reaches a leader of the quorum within a few seconds. Returns NoQuorumLeaderError() only if
-  // the broker itself responds. It opens a connection, because the shared one may wait for a forwarded request.
+  // Succeeds if the broker reaches the leader of the metadata quorum within a few seconds. Returns
+  // NoQuorumLeaderError() if the broker responds but the leader does not, and another error if the broker
+  // does not respond. The call opens its own connection, because the shared one may be blocked by a request
+  // that the broker has forwarded to the controller.
   virtual env::Task<Status> ConfirmQuorum(KafkaAddress /*broker*/) { co_return OkStatus(); }
   // Executes `action` and returns the cluster's error if it fails. A partially applied action is not rolled
   // back.
@@ -66,7 +68,7 @@ class KafkaControl {
   virtual env::Task<StatusOr<backup::BackupStatus>> DescribeBackup(KafkaAddress /*bootstrap*/) {
     co_return UnavailableError("the state of the backup is unknown");
   }
-  // Returns all losses, including the acknowledged ones.
+  // Returns all losses of records that the cluster has registered, including the acknowledged ones.
   virtual env::Task<StatusOr<std::vector<kafka::Loss>>> DescribeLosses(KafkaAddress /*bootstrap*/) {
     co_return std::vector<kafka::Loss>();
   }

@@ -56,7 +56,8 @@ env::Task<StatusOr<std::unique_ptr<env::Connection>>> LookupTurns::Connect(env::
   }
   const absl::Duration left = deadline - executor->clock().Now();
   StatusOr<std::unique_ptr<env::Connection>> connection = co_await inner->Connect(*executor, endpoint, left);
-  // An attempt may have needed no lookup, or may have joined one for which Finished() had already been called.
+  // The resolver does not call Finished() if the attempt needed no lookup, or joined one whose end was
+  // already reported. Free the slot here, unless the attempt timed out while its lookup was still running.
   const Status status = connection.status();
   if (!absl::IsDeadlineExceeded(status) || CauseOf(status) != ErrorCause::kUnresolvedName) End(name, id);
   co_return connection;

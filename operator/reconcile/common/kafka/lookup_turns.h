@@ -1,8 +1,9 @@
 // Keeps one namespace from occupying all threads that resolve host names.
 //
-// A tenant chooses the names that its brokers advertise, and a lookup keeps its thread even after the connection
-// attempt has timed out. Each namespace may therefore have only a few lookups in progress, and its further attempts
-// wait. The transport does not reveal when a lookup ends, so the resolver must call Finished().
+// A tenant chooses the host names that its brokers advertise, and can choose names that resolve slowly. A DNS
+// lookup keeps its thread even after the connection attempt has timed out. Each namespace may therefore have
+// only a few lookups in progress, and its further connection attempts wait. The transport does not reveal
+// when a lookup ends, so the resolver must call Finished().
 //
 // All methods are thread-safe.
 #pragma once
@@ -29,7 +30,8 @@ class LookupTurns {
   std::unique_ptr<env::Transport> TransportOf(env::Transport& inner, std::string ns);
   // Records that the lookup of `endpoint` has ended.
   void Finished(const env::Endpoint& endpoint);
-  // Detaches the waiting attempts. Call it before their executor is destroyed, because a lookup may outlive it.
+  // Makes later calls of Finished() do nothing, so that they wake no waiting connection attempt. Call this
+  // method before the executor of those attempts is destroyed, because a lookup may end after that.
   void Forget();
 
  private:
@@ -44,7 +46,8 @@ class LookupTurns {
                                                                 env::Executor* executor,
                                                                 env::Endpoint endpoint,
                                                                 absl::Duration timeout);
-  // Returns the id of a new lookup of `name`, or of the one in progress. Returns 0 if `ns` must wait for `turn`.
+  // Registers a lookup of `name` and returns its id. If one is already in progress, returns the id of that
+  // one. If `ns` has reached its limit, returns 0 and queues `turn`, which is set when a slot becomes free.
   uint64_t Begin(const std::string& ns, const std::string& name, Turn turn);
   // Ends the lookup of `name` if it has this id, or in any case if `id` is 0.
   void End(const std::string& name, uint64_t id);

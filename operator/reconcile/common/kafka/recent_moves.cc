@@ -15,7 +15,7 @@ void RecentMoves::Observe(env::MonotonicTime now, Topology* topology) {
     const Moves::key_type key(topology->topics[partition.topic].name, partition.index);
     if (partition.reassigned()) {
       Replicas target = ReplicasExcept(partition.replicas, partition.removing);
-      // The broker may not know of the start either.
+      // A lagging broker may not know yet that the reassignment has started, and then omits the new replicas.
       for (const NodeId id : ReplicasExcept(partition.adding, partition.replicas)) target.push_back(id);
       if (!partition.removing.empty()) kept[key] = Move{std::move(target), now};
       continue;
@@ -26,7 +26,9 @@ void RecentMoves::Observe(env::MonotonicTime now, Topology* topology) {
     if (ReplicasExcept(target, partition.replicas).empty()) {
       Replicas removing = ReplicasExcept(partition.replicas, target);
       Replicas adding = ReplicasExcept(target, partition.in_sync);
-      // A move ends when its last new replica joins the ISR. If all have joined, the others were added on purpose.
+      // The controller drops the old replicas as soon as the last new one joins the ISR. If all new replicas
+      // are in the ISR, the description is therefore not stale, and any further replicas were added on
+      // purpose.
       if (removing.empty() || adding.empty()) continue;
       partition.adding = std::move(adding);
       partition.removing = std::move(removing);

@@ -1,7 +1,9 @@
-// Repairs an observation in which a reassignment has ended, but its partition still has the old and the new replicas.
+// Corrects an observation in which a reassignment is no longer listed, although its partition still shows
+// both the old and the new replicas.
 //
-// The active controller lists the reassignments, whereas a broker describes the partitions, and that broker can lag. A
-// planner would take all of those replicas for the assignment, and its next move would raise the replication factor.
+// This happens because the active controller lists the reassignments, whereas a broker describes the
+// partitions, and that broker's metadata can lag. A planner would treat all of those replicas as permanent,
+// so its next reassignment would raise the replication factor.
 //
 // The class is not thread-safe.
 #pragma once
@@ -21,8 +23,10 @@ class RecentMoves {
  public:
   // Remembers the targets of `request`, because a small move can end before any observation lists it.
   void Add(const ReassignPartitions& request, env::MonotonicTime now);
-  // Remembers the reassignments in `topology`, and marks those as ongoing whose end it does not show yet. A move is
-  // forgotten once its partition has the target replicas or is deleted, or a minute after its last request or listing.
+  // Remembers the reassignments in `topology`. If a remembered reassignment is no longer listed, but its
+  // partition still shows the old replicas too, marks it as in progress in `topology`. A reassignment is
+  // forgotten once its partition has the target replicas or is deleted, or a minute after it was last
+  // requested or listed.
   void Observe(env::MonotonicTime now, Topology* topology);
 
  private:

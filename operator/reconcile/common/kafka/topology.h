@@ -39,8 +39,9 @@ struct LogDirInfo {
     int64_t bytes = 0;
   };
   std::vector<Replica> replicas;
-  // The part of `bytes` that is also in the object store, and that the broker drops when it needs the space.
-  // tiering/uploaded_bytes.h sets both fields.
+  // The part of `bytes` that is also in the object store, and that the broker deletes when it needs the
+  // space. `droppable_unknown` is true if that amount is not known. tiering/uploaded_bytes.h sets both
+  // fields.
   int64_t droppable_bytes = 0;
   bool droppable_unknown = false;
 };
@@ -59,9 +60,11 @@ struct BrokerInfo {
   // True if the broker is not fenced, but did not describe its log directories.
   bool silent = false;
   int64_t droppable_bytes = 0;  // The sum over `log_dirs`.
-  // True if the broker is cordoned, and may have a last copy or suspects a loss that the metadata does not list yet.
+  // True if the broker is cordoned and has not yet ruled out a loss of records. It may hold the last copy of
+  // some records, or it suspects a loss that the cluster's metadata does not list yet.
   bool has_unreported_losses = false;
-  // If this broker is fenced, these are the in-sync replicas of its partitions that have not confirmed a flush since.
+  // This set is filled only for a fenced broker. It contains the serving brokers that are in the ISR of one
+  // of its partitions, and that have not confirmed flushing their logs since it was fenced.
   std::set<NodeId> unflushed_peers;
 
   // Returns the space that new records can use. It is meaningful only if `disk_free_bytes` is known.
@@ -93,16 +96,16 @@ struct PartitionInfo {
   Replicas in_sync;
   // The replicas that a reassignment is adding and removing. Both are empty if none is in progress.
   Replicas adding, removing;
-  // The bytes that a new replica must copy, or 0 if no broker reported a size. That is the size of the
-  // largest replica, or for a tiered topic the part that is not uploaded. Therefore 0 does not mean "no
-  // records".
+  // The bytes that a new replica must copy, or 0 if no broker reported a size. Normally this is the size of
+  // the largest replica. For a tiered topic, it is only the part that is not uploaded yet, so 0 does not mean
+  // that the partition has no records.
   int64_t bytes = 0;
   int64_t copied_bytes = 0;  // The bytes that the replicas in `adding` have copied so far, added up.
   // TrafficHistory::Fill sets both. The steady traffic ignores spikes, and the recent traffic is the last
   // sample.
   ClientTraffic steady_traffic, recent_traffic;
-  // The part of `bytes` that rises and falls with each upload of a tiered partition. It is not a load to
-  // balance.
+  // For a tiered partition, this is the part of `bytes` that grows with new records and shrinks again with
+  // each upload. The balancer does not count it as load.
   int64_t tail_bytes = 0;
 
   // Returns the number of replicas without those that a reassignment is still adding.
@@ -149,7 +152,8 @@ inline constexpr const char* kLeaderThrottle = "leader.replication.throttled.rat
 inline constexpr const char* kFollowerThrottle = "follower.replication.throttled.rate";
 inline constexpr const char* kThrottledReplicas = "follower.replication.throttled.replicas";
 
-// An entry in a list of throttled replicas that matches no replica, because no topic has that many partitions.
+// The operator starts its lists of throttled replicas with this entry, so that it can recognize them later.
+// The entry matches no replica, because no topic has that many partitions.
 inline constexpr std::string_view kOperatorListMarker = "2147483647:0";
 
 // Returns true if the operator has written this value of kThrottledReplicas as an explicit list.
@@ -167,13 +171,18 @@ struct Topology {
   // The cluster-wide dynamic broker configuration, or nullopt if unknown.
   std::optional<std::map<std::string, std::string>> broker_defaults;
   // The value of kThrottledReplicas for each topic that sets it, keyed by topic name, or nullopt if unknown.
-  // It is only fetched while a rate is set, or while a list of the operator may remain.
+  // The values are fetched only while a throttle rate is set, or while some topic may still have a list that
+  // the operator wrote.
   std::optional<std::map<std::string, std::string>> throttled_topics;
-  // The brokers that override the cluster-wide throttle, each with its lower rate in bytes per second. It is only
-  // fetched during reassignments and while a cluster-wide throttle is set.
+  // The brokers that override the cluster-wide throttle. The value is the lower of the broker's leader and
+  // follower rates, in bytes per second. The overrides are fetched only during reassignments and while a
+  // cluster-wide throttle is set.
   std::map<NodeId, int64_t> broker_throttles;
-  bool droppable_unknown = false;  // True if that is so for some log directory. Sizes may then be too large.
-  // True if the Cluster lists its zones. Not even a temporary move may then lower the number of a partition's racks.
+  // True if LogDirInfo::droppable_unknown is set for some log directory. The sizes in this snapshot may then
+  // include bytes that are already in the object store.
+  bool droppable_unknown = false;
+  // True if the Cluster sets spec.zones. In that case, no reassignment may reduce the number of racks that a
+  // partition spans, not even temporarily.
   bool keeps_racks = false;
   // True if a loss of records is unacknowledged, or nullopt if the list of losses could not be read.
   std::optional<bool> has_losses = false;

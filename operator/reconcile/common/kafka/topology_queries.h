@@ -22,8 +22,8 @@ bool IsServing(const Topology& topology, NodeId id);
 const QuorumVoter* FindVoter(const Topology& topology, NodeId id);
 inline bool IsVoter(const Topology& topology, NodeId id) { return FindVoter(topology, id) != nullptr; }
 
-// A node counts as caught up if it had the entire metadata log within this time. The first limit applies before a
-// node stops, and the second to changes of the voters.
+// A node counts as caught up if it had the entire metadata log within these times. kVoterLagLimitMs applies
+// when the operator checks whether a node may stop, and kCaughtUpMs when it adds or removes voters.
 inline constexpr int64_t kVoterLagLimitMs = 5'000;
 inline constexpr int64_t kCaughtUpMs = 10'000;
 inline bool CaughtUp(const QuorumVoter& voter) { return CaughtUpWithin(voter, kCaughtUpMs); }
@@ -37,9 +37,10 @@ int64_t ReplicasOn(const Topology& topology, NodeId id);
 // Returns true if the broker can be removed: it holds no replicas, accepts no new ones and is not a voter.
 bool IsRemovable(const Topology& topology, NodeId id);
 
-// Returns true if `broker` stores the partition at index `p` on a volume that is full or almost full. As the leader,
-// it may refuse the next records and hand the leadership over again. The leader of a mirror does so first, because it
-// leaves twice the reserve free.
+// Returns true if `broker` stores the partition at index `p` on a volume that is full or almost full. If such
+// a broker became the leader, it might refuse the next records and give up the leadership again. The check
+// includes a margin, because the leader of a mirror topic already does so when twice the volume's usual
+// reserve is left.
 inline bool IsShortOfSpace(const Topology& topology, NodeId broker, uint32_t p) {
   const auto info = std::ranges::find(topology.brokers, broker, &BrokerInfo::id);
   return info != topology.brokers.end() && std::ranges::any_of(info->log_dirs, [&](const LogDirInfo& dir) {
@@ -50,8 +51,9 @@ inline bool IsShortOfSpace(const Topology& topology, NodeId broker, uint32_t p) 
          });
 }
 
-// Marks the partitions whose leader has listed its logs without them. The controller does not know that a broker has
-// failed to load a log, so it can elect that broker.
+// Returns one flag for each partition. A flag is true if the partition's leader has described its log
+// directories, and the partition is in none of them. This can happen if a broker has failed to load a log,
+// because the controller does not know of the failure and can still elect that broker.
 std::vector<bool> FindLeadersWithoutLog(const Topology& topology);
 
 }  // namespace dohle::reconcile

@@ -1,5 +1,6 @@
-// The format of the attachments (lib/kafka/attachments.h) in which a cluster's metadata records the Kubernetes
-// resources that belong to it. The functions are pure, and they accept any input.
+// A Kafka cluster stores copies of the Kubernetes resources that belong to it in its metadata, so that they
+// become part of its backup. These key-value entries are called attachments (lib/kafka/attachments.h). This
+// header defines their keys and values. The functions are pure, and they accept any input.
 #pragma once
 
 #include <string>
@@ -11,10 +12,12 @@ namespace dohle::reconcile {
 
 // The value is "NAMESPACE/NAME" of the Cluster.
 inline constexpr char kClusterAttachment[] = "cluster";
-// The name of the topic in Kafka or of the User follows. The value is an AttachedResource.
+// These are key prefixes, which are followed by the topic's name in Kafka or by the User's name. The value is
+// an AttachedResource.
 inline constexpr char kTopicAttachments[] = "topics/";
 inline constexpr char kUserAttachments[] = "users/";
-// These values are sealed. The key for the Secret of a User is this prefix and the key of that User.
+// The values under these keys are encrypted Secrets. The key for the Secret of a User is kSecretAttachments,
+// followed by the key of that User's attachment.
 inline constexpr char kSecretAttachments[] = "secrets/";
 inline constexpr char kAuthoritiesAttachment[] = "secrets/authorities";
 
@@ -22,9 +25,12 @@ inline constexpr char kAuthoritiesAttachment[] = "secrets/authorities";
 inline constexpr std::string_view kManifestFileAnnotation = "dohle.dev/manifest";
 
 struct AttachedResource {
-  std::string ns;    // It is empty for the namespace of the Cluster, which a restore may change.
+  // The resource's namespace. It is empty if that is the Cluster's own namespace, because a Cluster may be
+  // restored into another one.
+  std::string ns;
   std::string mark;  // The id of the topic, or the CredentialMark of the User.
-  // The result of ManifestOf(). It is empty if a Topic has been deleted, but its topic still belongs to `ns`.
+  // The result of ManifestOf(). It is empty if the Topic has been deleted while its Kafka topic still exists.
+  // The attachment then only records that the topic belongs to `ns`.
   std::string manifest;
 
   // A field that is missing or malformed stays empty.

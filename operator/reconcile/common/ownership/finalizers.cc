@@ -29,7 +29,8 @@ env::Task<void> RemoveOneFinalizer(k8s::Client* client, k8s::Resource kind, std:
   }
 }
 
-// Takes the claims whose release could erase needed data out of `claims`, and returns their names.
+// Removes the deleted claims from `claims` and returns their names, because removing their finalizer could
+// erase data that is still needed. A claim stays in the list if its namespace is known to be deleted too.
 env::Task<std::vector<k8s::ObjectName>> SpareDeletedClaims(k8s::Client* client,
                                                            std::vector<k8s::ObjectMeta>* claims) {
   std::vector<k8s::ObjectName> spared;
@@ -58,7 +59,8 @@ env::Task<RemovalPass> RemoveFinalizersOnce(k8s::Client* client, k8s::Resource k
                                             std::string_view finalizer, std::string ns, bool only_deleted) {
   std::vector<k8s::ObjectMeta> objects;
   const auto keep = [&](const k8s::Json& item) {
-    // ReadMeta() refuses the placeholder of an oversized object, whose finalizer must be removed too.
+    // An oversized object is listed as a placeholder, which ReadMeta() would refuse. Its finalizer must be
+    // removed too, so pass only its metadata.
     k8s::Json readable;
     if (const k8s::Json* metadata = k8s::Find(item, "metadata")) readable["metadata"] = *metadata;
     StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(readable);
@@ -186,7 +188,8 @@ env::Task<Status> ReleaseDeletedNamespaces(k8s::Client* client) {
     for (const FinalizedKind& kind : kinds) {
       const RemovalPass pass =
           co_await RemoveFinalizersOnce(client, kind.resource, kind.finalizer, ns, /*only_deleted=*/true);
-      // The reconcilers and the other operators release the same objects.
+      // The reconcilers and other operator processes remove the same finalizers, so conflicts and missing
+      // objects are expected.
       if (!absl::IsNotFound(pass.error) && !absl::IsAborted(pass.error)) error.Update(pass.error);
       if (pass.removed > 0)
         log::Info("operator", "Released {} of the deleted namespace {}.",

@@ -25,8 +25,8 @@ k8s::Json FinalizerPatch(const k8s::ObjectMeta& meta, std::string_view finalizer
 // hold, and kNotFound if the claim no longer exists. The pointers must outlive the task.
 env::Task<Status> ReleaseClaim(k8s::Client* client, k8s::ObjectName name, k8s::DeleteOptions* deletion);
 
-// Returns sentences that explain how to save or erase the volume of the deleted claim `name`, which keeps its finalizer
-// although no Cluster or no operator takes care of it.
+// Returns advice for a deleted claim that keeps its finalizer although no Cluster or no operator is left to
+// remove it. The text explains how to keep the data of the claim `name`, and how to release the claim.
 std::string AdviceForKeptClaim(const k8s::ObjectName& name);
 
 // Removes `finalizer` from all objects of `kind` in the namespace `ns`, or in all namespaces if `ns` is
@@ -43,10 +43,12 @@ env::Task<StatusOr<int64_t>> RemoveFinalizers(k8s::Client* client, k8s::Resource
 // namespaces if that list is empty. It logs the results, and returns the first error.
 env::Task<Status> RemoveAllFinalizers(k8s::Client* client, std::vector<std::string> namespaces);
 
-// Makes one attempt to remove the operator's finalizers from the deleted objects of every namespace that is being
-// deleted. It uses no cache and none of the permissions in the operator's Roles, which are deleted together with those
-// objects. It also covers a namespace that is no longer watched. The operator deletes no topic for such an object and
-// retains no volume (see IsTornDown()), so nothing is skipped. `client` must outlive the task.
+// Makes one attempt to remove the operator's finalizers from the deleted objects of every namespace that is
+// being deleted, even if the namespace is no longer watched. `client` must outlive the task.
+//
+// The operator's Roles are deleted together with the namespace, so this function uses neither their
+// permissions nor a cache. Removing the finalizers skips no cleanup, because the operator deletes no topic
+// and retains no volume for the objects of a deleted namespace (see IsTornDown()).
 env::Task<Status> ReleaseDeletedNamespaces(k8s::Client* client);
 
 }  // namespace dohle::reconcile

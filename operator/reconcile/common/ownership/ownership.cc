@@ -24,12 +24,14 @@ bool BelongsToCluster(const k8s::ObjectMeta& object, const k8s::ObjectMeta& clus
 }
 
 env::Task<StatusOr<bool>> IsTornDown(k8s::Client* client, k8s::Resource kind, std::string ns) {
-  // Local mode reveals a deleted namespace only in this way. An operator for one namespace may not read it.
+  // Read the Namespace first, because local mode shows its deletion in no other way. An error is ignored,
+  // because an operator that is confined to one namespace may lack the permission.
   const k8s::ObjectName namespace_name{"", ns};
   const StatusOr<k8s::Json> space = co_await client->Get(k8s::kNamespaces, namespace_name);
   if (space.ok() && !k8s::FindString(*space, "metadata.deletionTimestamp").empty()) co_return true;
-  // The API server checks the CRD and the namespace before it validates a new object. An invalid name
-  // therefore works like a dry run, except that a full quota or a validating policy cannot hide the result.
+  // Try to create an object with an invalid name. The API server checks the CRD and the namespace before it
+  // validates the name, so the error shows whether both are intact. In a dry run with a valid name, a full
+  // quota or a validating policy could hide that result.
   const k8s::Json probe = k8s::NewObject(kind, {ns, "dohle_deletion_probe"});
   const StatusOr<k8s::Json> created = co_await client->Create(kind, probe);
   const ErrorCause cause = CauseOf(created.status());

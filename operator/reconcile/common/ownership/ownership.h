@@ -1,9 +1,11 @@
 // The rule that decides which Kubernetes objects belong to a Cluster or a User.
 //
-// A uid cannot decide that, because every object gets a new uid when it is restored from a backup. An object
-// belongs to a resource if it carries the operator's mark for that resource's name, and if nothing else
-// controls it. Owner references only serve the garbage collector. Claims and Secrets never have one, because
-// the garbage collector would delete them after a restore with stale references, or together with a CRD.
+// The owner's uid cannot decide this alone, because every object gets a new uid when it is restored from a
+// backup. The operator therefore marks each object with the name of its owner, for example in labels. An
+// object belongs to a resource if it has that mark and no other resource is its controller.
+//
+// Owner references only serve the garbage collector. Claims and Secrets never have one. Otherwise, the
+// garbage collector would delete them when a restore leaves stale references, or when the CRD is deleted.
 #pragma once
 
 #include <string>
@@ -19,13 +21,16 @@ namespace dohle::reconcile {
 bool BelongsTo(const k8s::ObjectMeta& object, const k8s::Resource& kind, const k8s::ObjectMeta& owner,
                bool marked);
 
-// Calls BelongsTo() with the mark of a Cluster, which consists of the labels for the manager and the Cluster.
+// Calls BelongsTo() for a Cluster. An object counts as marked if its labels name the operator as its manager
+// and `cluster` as its Cluster.
 bool BelongsToCluster(const k8s::ObjectMeta& object, const k8s::ObjectMeta& cluster);
 
-// Returns true if the namespace `ns` or the CRD of `kind` is missing or is being deleted. The deletion of a
-// resource is then only a side effect, and must destroy neither data nor credentials. Returns an error if the
-// answer is unknown. It needs the permission to create objects of `kind`, but it stores nothing. `client`
-// must outlive the task, which runs on the client's executor.
+// Returns true if the namespace `ns` or the CRD of `kind` is missing or is being deleted. A resource that is
+// deleted at such a time is only deleted as a side effect, so the operator must destroy neither its data nor
+// its credentials. Returns an error if the answer is unknown.
+//
+// The check needs the permission to create objects of `kind`, although it creates none. `client` must outlive
+// the task, which runs on the client's executor.
 env::Task<StatusOr<bool>> IsTornDown(k8s::Client* client, k8s::Resource kind, std::string ns);
 
 }  // namespace dohle::reconcile

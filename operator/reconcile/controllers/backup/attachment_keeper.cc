@@ -13,7 +13,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// Reading everything again repairs the effects of a lagging broker and of changes by hand.
+// The keeper rereads all attachments at this interval, in case it has read them from a lagging broker or an
+// administrator has changed them by hand.
 constexpr absl::Duration kAttachmentRereadInterval = absl::Minutes(10);
 constexpr size_t kAttachmentsPerRequest = 30;  // A request then has less than a megabyte.
 
@@ -38,7 +39,8 @@ std::set<std::pair<std::string, std::string>> AttachTopics(const AttachmentInput
     if (!topic->errors.empty() || status.topic_id.empty() ||
         status.cluster_id != input.cluster->status.cluster_id)
       continue;
-    // A tenant's forged broker can put any ids into the status of the tenant's Topics.
+    // A tenant can point its Topics at a fake broker, which can put any ids into their status. A Topic from
+    // another namespace therefore needs a confirmed id, and never replaces one from the Cluster's namespace.
     if (ns.empty()) {
       own.insert(key);
     } else if (own.contains(key)) {
@@ -76,7 +78,8 @@ std::set<std::string> AttachUsers(const AttachmentInput& input, AttachmentPlan* 
   return registered;
 }
 
-// Naming a Secret in a User must not suffice to copy that Secret into a bucket.
+// Returns true if the Secret `object` has the type or the annotation that the operator gives it. Without this
+// check, the author of a User could copy any Secret into the backup's bucket just by naming it.
 bool IsAttachable(const k8s::Json& object, const AttachmentPlan::Secret& secret) {
   if (secret.user == nullptr) return k8s::FindString(object, "type") == resources::kCertificatesSecretType;
   const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(object);
@@ -125,7 +128,8 @@ AttachmentPlan PlanAttachments(const AttachmentInput& input, const kafka::Attach
 }
 
 env::Task<Status> AttachmentKeeper::Sync(KafkaClient* client, AttachmentInput input) {
-  // Without internal TLS, nothing else proves that the address still belongs to this Cluster.
+  // The Pod's IP address may have been reused by another Cluster. Without internal TLS, only the cluster id
+  // reveals that.
   DOHLE_CO_ASSIGN_OR_RETURN(const kafka::client::ClusterView view, co_await client->client.RefreshView());
   if (view.cluster_id != input.cluster->status.cluster_id)
     co_return UnavailableError("the broker at the Cluster's address belongs to another cluster");
@@ -211,7 +215,8 @@ env::Task<void> AttachmentKeeper::ReleaseOrphans(KafkaClient* client, std::strin
 env::Task<Status> AttachmentKeeper::Write(KafkaClient* client, const ClusterResource* cluster,
                                           const kafka::Attachments* wanted) {
   DOHLE_CO_RETURN_IF_ERROR(co_await CheckNotTornDown(&context_.client, cluster));
-  // Removals make room. In the order of the keys, a Secret is stored before its User.
+  // Send the removals first, because they free space. The other changes follow in key order, which stores the
+  // Secret of a User before that User.
   std::vector<kafka::client::AttachmentChange> changes;
   for (const auto& [key, value] : stored_) {
     if (!wanted->contains(key)) changes.push_back({key, std::nullopt});

@@ -1,9 +1,12 @@
-// Keeps the attachments of one Cluster (common/ownership/attachment.h) equal to its Topics, Users and Secrets.
+// Stores copies of a Cluster's Topics, Users and Secrets in the Kafka cluster's metadata, and keeps them up
+// to date. The copies are called attachments (common/ownership/attachment.h), and are part of the backup.
 //
-// A resource that is merely missing keeps its attachment, because the disaster from which the backup should
-// protect may be in progress. The attachment of a User is removed when its principal is revoked. That of a
-// deleted Topic loses its manifest, unless the namespace was deleted too, and records the owner until the topic is
-// deleted. Nothing is written while the Cluster or its namespace is being deleted.
+// A missing resource does not lose its attachment at once, because it may have vanished in the very disaster
+// from which the backup should protect:
+// - The attachment of a User is removed when its principal is revoked.
+// - When a Topic is deleted, its attachment loses the manifest, unless the namespace was deleted too. The
+//   rest of the attachment records the owner until the Kafka topic is deleted.
+// - Nothing is written while the Cluster or its namespace is being deleted.
 #pragma once
 
 #include <map>
@@ -26,7 +29,8 @@ struct AttachmentInput {
   std::vector<UserRef> users;    // The Users that name the Cluster.
   std::map<std::string, kafka::UserRecord> records;  // The brokers' registry of Users, by user name.
   std::string credentials_revision;                  // It is empty if the Cluster has no authorities.
-  // The ids that the Cluster itself reports, by topic name. A Topic of another namespace needs one to be attached.
+  // The topic ids that the Cluster's brokers report, by topic name. A Topic from another namespace gets an
+  // attachment only if the id in its status is confirmed, because a tenant can forge that status.
   std::map<std::string, std::string> topic_ids;
 };
 
@@ -36,11 +40,14 @@ struct AttachmentPlan {
     std::string version;    // The Secret needs to be read only if this text has changed.
     UserRef user;           // It is null for the authorities.
   };
-  // The entries for `secrets` and `orphans` still have their stored values, because updating them needs requests.
+  // The attachments that should be stored. The entries for `secrets` and `orphans` still have their old
+  // values. The caller updates those, because that takes requests to Kubernetes and Kafka.
   kafka::Attachments wanted;
-  std::vector<Secret> secrets;        // The Secrets that the caller must read and seal.
-  std::vector<std::string> orphans;   // The Kafka names of the topics that have an attachment but no Topic.
-  std::vector<std::string> unproven;  // The topics that are left out for lack of a match in `topic_ids`.
+  std::vector<Secret> secrets;       // The Secrets that the caller must read and seal.
+  std::vector<std::string> orphans;  // The Kafka names of the topics that have an attachment but no Topic.
+  // The topics of other namespaces that are left out because AttachmentInput::topic_ids does not confirm
+  // their ids.
+  std::vector<std::string> unproven;
 };
 
 // Returns the attachments that should replace `stored`. Pure.

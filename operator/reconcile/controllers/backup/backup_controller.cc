@@ -108,7 +108,9 @@ void BackupController::ClusterChanged(const k8s::ObjectName& cluster) {
 int64_t BackupController::PointAgeMs(const ClusterResource& cluster, int64_t point_ms, State* state) const {
   const env::Clock& clock = context_.env.clock;
   if (const int64_t previous_ms = std::exchange(state->point_ms, point_ms); previous_ms != point_ms) {
-    // An earlier operator may have found the same point too old. The status rounds its time up to a second.
+    // After a restart of the operator, an old restore point would look new. If the stored status already
+    // reports the same point as failing, keep treating it as too old. The times are compared loosely, because
+    // the status rounds up to whole seconds.
     const api::Condition* stored = api::FindCondition(cluster.status.conditions, kBackupCondition);
     const bool was_too_old = previous_ms == 0 && stored != nullptr &&
                              stored->reason == kReasonBackupFailing && cluster.status.backup &&
@@ -145,20 +147,22 @@ env::Task<runtime::Reconciled> BackupController::Reconcile(k8s::ObjectName name)
   const int64_t age_ms = point_ms > 0 ? PointAgeMs(*cluster, point_ms, state.get()) : 0;
   const api::Condition condition = BackupCondition(observed, attached, point_ms + age_ms);
   const bool changed = std::exchange(state->condition, condition).reason != condition.reason;
-  // Following every point would rewrite the status every few seconds.
+  // The brokers create a restore point every few seconds. To save writes, update the status only when the
+  // condition's reason changes or the reported point has become too old.
   if (observed.ok() && observed->last_time_ms > 0 &&
       (changed || !state->status ||
        std::abs(point_ms - state->status->last_point_ms) >= api::kHeartbeatIntervalMs / 2)) {
-    // The status has whole seconds, and a restore to either of its times must find the point.
+    // The status stores whole seconds. Round up, so that a restore to a time from the status includes the
+    // restore point that this time stands for.
     const auto rounded_up = [](int64_t ms) { return (ms + 999) / 1000 * 1000; };
     state->status =
         api::BackupStatus{rounded_up(observed->first_time_ms), rounded_up(observed->last_time_ms)};
   }
-  // Damage can take away all complete points.
+  // If the backup is damaged, no complete restore point may be left. The status must then stop showing one.
   if (observed.ok() && observed->enabled && observed->error.empty() && observed->last_time_ms <= 0 &&
       state->status)
     state->status = api::BackupStatus{};
-  // Points are incomplete for a moment during many routine operations, which deserves no warning.
+  // Many routine operations make the restore points incomplete for a moment, so that causes no warning.
   if (changed && condition.status == "False" && condition.reason != kReasonStarting &&
       condition.reason != kReasonBackupIncomplete)
     context_.events.Warning(k8s::kClusters, cluster->meta, condition.reason, "Backup", condition.message);

@@ -1,5 +1,6 @@
-// Looks after the Clusters with spec.objectStorage.backup. It maintains their attachments (attachment_keeper.h),
-// and derives status.backup and the condition BackupReady. The brokers make the backup without the operator.
+// The controller for Clusters with spec.objectStorage.backup. The brokers make the backup themselves. This
+// controller only stores copies of the Kubernetes resources in their metadata (attachment_keeper.h), and
+// computes status.backup and the condition BackupReady.
 #pragma once
 
 #include <functional>
@@ -13,8 +14,8 @@
 
 namespace dohle::reconcile {
 
-// Returns the condition BackupReady. `attached` is the result of AttachmentKeeper::Sync(), and `now_ms` is the
-// present time on the clock that has dated the last complete point. Pure.
+// Returns the condition BackupReady. `attached` is the result of AttachmentKeeper::Sync(). `now_ms` is the
+// current time on the clock of the Kafka controller that wrote the last complete restore point. Pure.
 api::Condition BackupCondition(const StatusOr<backup::BackupStatus>& observed, const Status& attached,
                                int64_t now_ms);
 
@@ -50,11 +51,12 @@ class BackupController : public ResourceController {
     std::optional<api::BackupStatus> status;
     // The number of consecutive passes in which a request for the attachments timed out.
     int delayed_syncs = 0;
-    int64_t point_ms = 0;           // The time of the last complete point, on the clock of the controller.
+    // The time of the last complete restore point, on the clock of the Kafka controller.
+    int64_t point_ms = 0;
     env::MonotonicTime point_seen;  // The time at which the operator first saw that point.
   };
 
-  // Returns the age of the last complete point, whose own time is `point_ms`.
+  // Returns how long ago the operator first saw the restore point with the timestamp `point_ms`.
   int64_t PointAgeMs(const ClusterResource& cluster, int64_t point_ms, State* state) const;
 
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);

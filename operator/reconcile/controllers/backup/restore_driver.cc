@@ -122,7 +122,8 @@ void ApplyRestoreProgress(const backup::BackupStatus& observed, RestoreReport* r
   }
   if (restore.phase == backup::ClusterRestore::Phase::kComplete) {
     status.complete = true;
-    // Missing records matter more than missing resources, and the list is limited.
+    // The list of omissions has a limited length. Missing records matter more than missing resources, so they
+    // come first.
     const std::vector<std::string> resources = std::exchange(status.omissions, {});
     for (const auto& sentences : {restore.notes, notes, resources}) AddOmissions(sentences, &status);
     SetRestoreCondition(
@@ -166,7 +167,8 @@ env::Task<void> RestoreDriver::Prepare(ClusterResource* cluster, const LiveObjec
     report_ = {};
   } else if (!claimed.has_claims && !cluster->status.cluster_id.empty() && report_.in_progress() &&
              report_.status && report_.status->point >= 0) {
-    // The claims were deleted. The restore continues on the retained volumes, whose new claims get the mark.
+    // The claims were deleted during the restore. It continues on the retained volumes, and their new claims
+    // get the annotation with the restore point.
   } else if (claimed.has_claims || !cluster->status.cluster_id.empty()) {
     report_ = {kReasonSettingIgnored,
                "The field spec.restore has no effect, because the cluster already exists. To restore the "
@@ -268,7 +270,8 @@ env::Task<std::optional<backup::BackupStatus>> FetchRestoreProgress(const Contro
                                                                     KafkaAddress address) {
   StatusOr<backup::BackupStatus> observed = UnavailableError("no node has responded");
   if (!address.bootstrap.empty()) observed = co_await kafka->DescribeBackup(address);
-  // The brokers serve no client until the metadata is restored, and only the active controller knows its errors.
+  // The brokers serve no client until the metadata is restored. Until then, ask each controller's Pod over
+  // HTTP, because only the active controller knows the errors of the restore.
   for (const PodState& pod : pods) {
     if (!address.bootstrap.empty() || !pod.controller) continue;
     const StatusOr<std::string> page = co_await FetchNodePage(context, cluster->meta.name, pod, "/restore");

@@ -1,10 +1,12 @@
-// Carries out spec.restore of a Cluster.
+// Carries out spec.restore of a Cluster, in three stages:
 //
-// 1. While the Cluster has no claim, one Pod selects the point and serves its attachments. The operator recreates
-//    the resources (restored_objects.h), records the point in the status, and deletes that Pod. No broker exists
-//    yet, so the controllers of Topics and Users cannot act.
-// 2. The claims are created with the point in an annotation, and the nodes restore that point.
-// 3. When the active controller reports the completion, the annotation records that instead.
+// 1. While the Cluster has no claims, a temporary Pod selects the restore point and serves the copies of the
+//    Kubernetes resources that the backup contains. The operator recreates those resources
+//    (restored_objects.h), records the point in the status, and deletes the Pod. No broker exists yet, so the
+//    controllers of Topics and Users cannot interfere.
+// 2. The operator creates the claims with the restore point in an annotation, and the nodes restore that
+//    point.
+// 3. When the active controller reports that the restore is complete, the annotation changes to "complete".
 //
 // If claims exist without that annotation, spec.restore has no effect. The status and the claims hold all state,
 // so another operator can continue at any time.
@@ -26,7 +28,8 @@
 
 namespace dohle::reconcile {
 
-// Adds kRestorePointAnnotation to the claims of `members` if the Cluster stems from a restore. The function is pure.
+// If the Cluster was created by a restore, adds kRestorePointAnnotation to the claims of `members`. The value
+// is the restore point while the restore is in progress, and "complete" afterwards. The function is pure.
 void MarkRestoredClaims(const ClusterResource& cluster, std::span<const resources::Member> members,
                         const RestoreReport& report, NodeDecisions* decisions);
 
@@ -48,17 +51,19 @@ class RestoreDriver {
   RestoreDriver(const ControllerContext& context, const resources::Options& options,
                 const ClusterResource& cluster);
 
-  // Advances the first stage, and sets `cluster->restore_point` during the second one. It must precede all other
-  // work of a pass. The arguments must outlive the task.
+  // Call this method before all other work of a pass. While the restore point is being selected, it plans the
+  // steps for the temporary Pod. While the nodes restore that point, it sets `cluster->restore_point`. The
+  // arguments must outlive the task.
   env::Task<void> Prepare(ClusterResource* cluster, const LiveObjects* live);
-  // Records the result of FetchRestoreProgress() during the second stage.
+  // Records the result of FetchRestoreProgress() while the nodes restore the backup.
   void OnProgress(const ClusterResource& cluster, const backup::BackupStatus& observed);
 
   const RestoreReport& report() const { return report_; }
 
  private:
   env::Task<void> RunPlanPod(const ClusterResource* cluster, const LiveObjects* live);
-  // Recreates the resources of the plan in `response`, and selects its point, unless the Pod is only waiting.
+  // Handles the `response` of the temporary Pod. Recreates the Kubernetes resources that it lists, and
+  // records its restore point. If the Pod is waiting for the user's approval, only reports that.
   env::Task<Status> AcceptPlan(const ClusterResource* cluster, std::string response);
 
   const ControllerContext& context_;

@@ -28,7 +28,7 @@ std::string OmissionOf(const k8s::Json& object, std::string_view cause) {
                                 ToString(k8s::NameOf(object)), cause));
 }
 
-// The names become part of the path of a request.
+// The namespace and the name come from the backup and become part of a request's URL, so both are validated.
 bool HasValidName(const k8s::Json& object) {
   const k8s::ObjectName name = k8s::NameOf(object);
   const auto valid = [](const std::string& part) {
@@ -70,7 +70,8 @@ class AttachmentReader {
   k8s::Json ObjectOf(const k8s::Resource& kind, const std::string& ns, const std::string& manifest) const {
     k8s::Json object = k8s::ReadJson(ManifestOf(k8s::ParseJson(manifest).value_or(k8s::Json())));
     const k8s::ObjectName name{ns, k8s::FindString(object, "metadata.name")};
-    // With the original's labels and annotations, its Helm release or GitOps application would claim the copy.
+    // When the backup is restored into a Cluster of another name or namespace, drop the labels and
+    // annotations. The Helm release or GitOps application of the original would otherwise claim the copy.
     if (clone_) object.erase("metadata");
     object.merge_patch(k8s::NewObject(kind, name));
     if (ns != cluster_.meta.name.ns) return object;
@@ -100,7 +101,7 @@ class AttachmentReader {
     SecretEntries entries = secrets_[kSecretAttachments + key];
     std::erase_if(entries, [](const auto& entry) { return !IsUserSecretKey(entry.first); });
     if (user->needs_secret() && entries.empty()) {
-      // With its mark, the User would wait for that Secret.
+      // Restore the User without its credential annotation, which would make it wait for the missing Secret.
       Skip(secret, "the backup does not contain it. Unless it still exists, its User gets new credentials");
       return Add(k8s::kUsers, std::move(object));
     }
@@ -159,8 +160,8 @@ env::Task<StatusOr<std::string>> FindMissingConsent(k8s::Client* client, std::st
   co_return fmt::format("its namespace lacks the annotation {}={}", kRestoreConsentAnnotation, cluster);
 }
 
-// Returns the spec of `object` in a form that can be compared. A User has the defaults of its ACLs only if it was
-// stored under an earlier CRD.
+// Returns the spec of `object` in a form that can be compared. The spec of a User is decoded and encoded
+// again, because only a User that was stored under an earlier CRD spells out the defaults of its ACLs.
 k8s::Json ComparableSpec(const k8s::Resource& kind, const k8s::Json& object) {
   api::UserSpec spec;
   if (kind == k8s::kUsers && api::DecodeFields(object, api::FieldsOf(spec)).empty())
@@ -176,12 +177,14 @@ struct CreationOutcome {
 env::Task<StatusOr<CreationOutcome>> CreateIfAbsent(k8s::Client* client, const DesiredObject* object) {
   const k8s::Json& body = object->body;
   DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta wanted, k8s::ReadMeta(body));
-  // A full quota would hide from Create() that the object exists.
+  // Read the object first. If a quota is full, Create() reports that instead of reporting that the object
+  // exists.
   StatusOr<k8s::Json> stored = co_await client->Get(object->resource, wanted.name);
   if (absl::IsNotFound(stored.status())) {
     stored = co_await client->Create(object->resource, body);
     if (stored.ok()) co_return CreationOutcome{"", true};
-    // A topic works without its Topic, but an application needs its User and its Secret.
+    // A Kafka topic works without its Topic resource, so a Topic is skipped after any permanent refusal.
+    // Applications need their User and its Secret, so those are skipped only if they are invalid.
     if (object->resource == k8s::kTopics ? IsFinalRefusal(stored.status())
                                          : absl::IsInvalidArgument(stored.status()))
       co_return CreationOutcome{fmt::format("Kubernetes rejects it: {}", Message(stored.status()))};
@@ -198,7 +201,9 @@ env::Task<StatusOr<CreationOutcome>> CreateIfAbsent(k8s::Client* client, const D
   }
   bool same = ComparableSpec(object->resource, *stored) == ComparableSpec(object->resource, body);
   if (object->resource == k8s::kSecrets) {
-    // Comparing the content of a foreign Secret would let the author of the Cluster confirm guesses.
+    // Compare the content only if the Secret has the expected type and labels. Otherwise, the author of the
+    // Cluster could put a guess into the backup, and learn from the status whether an unrelated Secret
+    // matches it.
     const bool own = k8s::FindString(*stored, "type") == k8s::FindString(body, "type") &&
                      std::ranges::includes(existing.labels, wanted.labels);
     same = own && k8s::DecodedSecretData(*stored) == k8s::DecodedSecretData(body);

@@ -1,8 +1,9 @@
 // Recreates the Secrets, Users and Topics of a restore point.
 //
-// The author of a Cluster chooses the bucket, and can therefore forge every attachment. The objects are built
-// from selected fields only: Users and Topics that refer to this Cluster, and Secrets with the types and the
-// entries that the operator would write itself. Another namespace gets its Topics only if it has consented.
+// The author of a Cluster chooses the bucket, and can therefore forge the copies of resources in the backup.
+// For that reason, the objects are rebuilt from selected fields only. Users and Topics must refer to this
+// Cluster, and Secrets get only the types and entries that the operator would write itself. Topics are
+// created in another namespace only if that namespace has kRestoreConsentAnnotation.
 #pragma once
 
 #include <string>
@@ -15,7 +16,8 @@
 
 namespace dohle::reconcile {
 
-// On Namespaces: the comma-separated Clusters, as NAMESPACE/NAME, whose restore may create Topics there.
+// This annotation of a Namespace lists the Clusters whose restore may create Topics in it. The entries have
+// the form NAMESPACE/NAME and are separated by commas.
 inline constexpr std::string_view kRestoreConsentAnnotation = "dohle.dev/restore-topics-from";
 
 struct RestoredObjects {
@@ -23,16 +25,21 @@ struct RestoredObjects {
   std::vector<std::string> omissions;  // Each sentence names an object that is skipped, and the reason.
 };
 
-// Returns the objects for `cluster`. It fails if `keys` cannot open a Secret, because new credentials would lock
-// the applications out permanently. The function is pure.
+// Returns the objects to recreate for `cluster`. Fails if `keys` cannot decrypt a Secret, because continuing
+// with new credentials would lock the applications out permanently. The function is pure.
 StatusOr<RestoredObjects> PlanRestoredObjects(const ClusterResource& cluster,
                                               const kafka::Attachments& attachments,
                                               const object_store::KeyRing& keys);
 
-// Creates the objects that do not exist, and adds to the omissions. An existing Topic or User of the Cluster
-// keeps its spec, and only gains the operator's annotation that links it to its topic or its credentials.
-// An existing Secret is never changed, even if the backup has other credentials.
-// After an error, the call can be repeated. The pointers must outlive the task, which runs on the client's executor.
+// Creates those of `restored->objects` that do not exist. Each object that cannot be restored is added to
+// `restored->omissions`.
+//
+// If a Topic or User of the Cluster already exists, it keeps its spec. It only gains the annotation that
+// links it to its topic or its credentials. An existing Secret is never changed, even if the backup has other
+// credentials.
+//
+// After an error, the call can be repeated. The pointers must outlive the task, which runs on the client's
+// executor.
 env::Task<Status> CreateRestoredObjects(k8s::Client* client, k8s::ObjectName cluster,
                                         RestoredObjects* restored);
 

@@ -1,4 +1,5 @@
-// Converts the content of Secrets to and from attachments, which only the keys of the backup can open.
+// Encrypts the content of Secrets with the keys of the backup, so that it can be stored as attachments
+// (common/ownership/attachment.h), and decrypts it again.
 #pragma once
 
 #include <map>
@@ -17,9 +18,11 @@ using SecretEntries = std::map<std::string, std::string>;  // The values are dec
 env::Task<StatusOr<object_store::KeyRing>> ReadKeyRing(k8s::Client* client, std::string ns,
                                                        api::StoreEncryption encryption);
 
-// Returns `entries` in sealed form. `key` names the attachment, and not an encryption key. `present` is its
-// current value or "", and is returned unchanged if it holds `entries` under the active encryption key.
-// This function and its inverse below are thread-safe, and return the errors of the KeyRing.
+// Returns `entries` in encrypted form. `key` is the name of the attachment, and not an encryption key.
+// `present` is the attachment's current value, or "". If `present` already holds `entries` under the active
+// encryption key, it is returned unchanged.
+//
+// SealSecret() and its inverse OpenSecret() are thread-safe, and return the errors of the KeyRing.
 StatusOr<std::string> SealSecret(const object_store::KeyRing& keys, const std::string& key,
                                  const SecretEntries& entries, const std::string& present);
 StatusOr<SecretEntries> OpenSecret(const object_store::KeyRing& keys, const std::string& key,

@@ -9,8 +9,9 @@
 
 namespace dohle::reconcile {
 
-// Sets status.effective and the condition DiffersFromSpec. The operator does not act on an invalid spec, so such a spec
-// does not change the record. `now_ms` is the wall-clock time. The function is pure.
+// Sets status.effective to the protections that are in effect, and sets or removes the condition
+// DiffersFromSpec. If the spec is invalid, status.effective stays unchanged, because the operator does not
+// act on such a spec. `now_ms` is the wall-clock time. The function is pure.
 template <typename Resource, typename ResourceStatus>
 void ReportProtections(const Resource& resource, int64_t now_ms, ResourceStatus* status) {
   const api::Protections& protections = resource.protections;

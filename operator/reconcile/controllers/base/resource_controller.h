@@ -46,26 +46,29 @@ struct ControllerContext {
     if (on_ignored) scope.on_ignored = std::bind_front(on_ignored, resource);
     return scope;
   }
-  // Returns the value of http::HttpGetOptions::admit for a large page of a Pod of `cluster`, which is then decoded.
+  // Returns a callback for http::HttpGetOptions::admit. Use it to fetch a large page from a Pod of `cluster`.
+  // It counts the memory for the page and for its decoded form against the limit of the Cluster's namespace.
   std::function<Status(size_t)> AdmitPageOf(const k8s::ObjectName& cluster) const {
     if (shares == nullptr) return nullptr;
     return [to = shares, owner = ToString(cluster)](size_t bytes) {
       return to->ChargeResponse(owner, "page", 8 * bytes);
     };
   }
-  // Explains why the caches are incomplete for the namespace `name`, or returns "". A pass must check it before it
-  // reads them, because an ignored object looks absent there. `unused` lists the kinds that it does not read.
+  // Returns why the caches are incomplete for the namespace `name`, or "" if they are complete. A pass must
+  // call this method before it reads the caches, because an object that was left out of them looks as if it
+  // did not exist. `unused` lists the kinds that the caller does not read, whose caches may be incomplete.
   std::string WhyIgnored(const std::string& name, const std::vector<std::string_view>& unused = {}) const {
     return shares == nullptr ? "" : shares->WhyIgnored(name, unused);
   }
-  // Returns true if the namespace `name` only waits for its first lists. A pass should then wait and report nothing.
+  // Returns true if the caches for the namespace `name` are incomplete only because the informers' initial
+  // lists are still in progress. A pass should then wait and leave the status unchanged.
   bool IsListing(const std::string& name) const { return shares != nullptr && shares->IsListing(name); }
 };
 
 // The state of a Cluster for the resources that refer to it. Certificates are renewed and brokers move, so
 // look it up again in each pass.
 struct LocatedCluster {
-  // It is null if the Cluster is not cached, and all other fields except `ignored` and `outage` are then empty.
+  // The Cluster, or null if it is not in the cache. In that case, only `ignored` and `outage` can be set.
   std::shared_ptr<const ClusterResource> resource;
   // The address of a ready broker. It is unset if none is ready, if the status has no cluster id yet, or if the
   // operator has no certificate yet.
@@ -74,7 +77,8 @@ struct LocatedCluster {
   std::string outage;  // Explains why the Cluster cannot be observed, or is "".
   std::map<std::string, std::string> unwritable_topics;  // Maps each topic that refuses writes to the cause.
   TieringReports tiering;
-  // True if the namespace is ignored. The other fields may then be outdated or missing, and `outage` has the cause.
+  // True if the operator ignores the Cluster's namespace (see ControllerContext::WhyIgnored()). `outage` then
+  // gives the cause, and the other fields may be outdated or missing.
   bool ignored = false;
 };
 using ClusterLookup = std::function<LocatedCluster(const k8s::ObjectName& cluster)>;

@@ -14,9 +14,9 @@ namespace {
 
 constexpr int kLinkWorkers = 4;
 constexpr absl::Duration kLinkResync = absl::Seconds(5);
-// Producers are stopped during a promotion, so its end must appear soon.
+// Producers are stopped during a promotion, so poll often to report its end without delay.
 constexpr absl::Duration kPromotionResync = absl::Milliseconds(500);
-// Following the lag more closely would rewrite the status in every pass.
+// The lag changes in every pass. If nothing else has changed, the status is rewritten only at this interval.
 constexpr absl::Duration kLinkFiguresInterval = absl::Seconds(25);
 
 bool MayHaveMirrors(const ClusterResource& cluster) {
@@ -70,7 +70,8 @@ env::Task<StatusOr<link::LinkStatus>> LinkController::Sync(const LocatedCluster*
   if (cluster.spec.paused || !cluster.errors.empty()) co_return observed;
   const std::vector<link::Request> requests = PlanPromotions(cluster.spec.link, observed);
   for (const link::Request& request : requests) {
-    // Without internal TLS, nothing else proves that the address still belongs to this Cluster.
+    // The Pod's IP address may have been reused by another Cluster. Without internal TLS, only the cluster id
+    // reveals that.
     DOHLE_CO_ASSIGN_OR_RETURN(const kafka::client::ClusterView view, co_await kafka->client.RefreshView());
     if (view.cluster_id != cluster.status.cluster_id)
       co_return absl::UnavailableError("the broker at the Cluster's address belongs to another cluster");

@@ -1,5 +1,6 @@
-// Looks after the Clusters that have spec.link, or that had it and still have mirrors. It sends the requests and
-// publishes the report of link_plan.h. It never connects to the source, and the brokers copy without the operator.
+// The controller for Clusters that have spec.link, or that had it and still have mirror topics. It requests
+// and cancels promotions, and reports the state of the link (see link_plan.h). The brokers copy the records
+// themselves, so the operator never connects to the source cluster.
 #pragma once
 
 #include <functional>
@@ -41,7 +42,7 @@ class LinkController : public ResourceController {
   };
 
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);
-  // Sends the due requests, and returns the state after them.
+  // Requests or cancels the promotions that the spec calls for, and returns the resulting state of the link.
   env::Task<StatusOr<link::LinkStatus>> Sync(const LocatedCluster* located);
   void Publish(const ClusterResource& cluster, LinkReport report);
 

@@ -50,7 +50,8 @@ api::LinkStatus SummarizeLink(const link::LinkStatus& observed) {
   return status;
 }
 
-// The nodes know only their settings and files, whereas the user knows only the Secrets.
+// Returns advice that names the link's Secrets. The nodes' own error messages mention only their settings and
+// files, which the user has never seen.
 std::string AdviceOnLinkSecrets(const api::Link& spec) {
   std::string advice;
   if (const auto& login = spec.authentication) {
@@ -127,7 +128,8 @@ std::vector<link::Request> PlanPromotions(const std::optional<api::Link>& spec,
                                           const link::LinkStatus& observed) {
   const auto listed = regex::JavaPattern::CompileUntrusted(spec ? api::JoinPatterns(spec->promote) : "");
   if (!listed.ok()) return {};
-  // The list is meant for the source in the spec, which the nodes may not use yet.
+  // If the spec names a new source that the nodes do not use yet, request no promotion. spec.link.promote
+  // refers to the topics of the new source.
   const bool current = spec && spec->bootstrap_servers == observed.bootstrap_servers;
   std::vector<link::Request> requests = {{link::Operation::kCancelPromotion}, {link::Operation::kPromote}};
   for (const link::TopicStatus& topic : observed.topics) {

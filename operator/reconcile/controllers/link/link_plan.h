@@ -12,8 +12,9 @@
 
 namespace dohle::reconcile {
 
-// Returns the requests that make the pending promotions equal spec.link.promote. A cancellation comes first. If a
-// request would be too large, the next pass requests the rest.
+// Returns the requests that promote the mirrors in spec.link.promote, and that cancel all other pending
+// promotions. The cancellation comes first. Each request names a limited number of topics, and the next pass
+// handles the rest.
 std::vector<link::Request> PlanPromotions(const std::optional<api::Link>& spec,
                                           const link::LinkStatus& observed);
 
@@ -25,7 +26,8 @@ struct LinkReport {
 
 LinkReport ReportLink(const std::optional<api::Link>& spec, const StatusOr<link::LinkStatus>& observed);
 
-// Returns false if the reports differ at most in their figures of the lag and in texts that can contain such figures.
+// Returns true if the reports differ in more than the lag. The texts of messages are not compared, because
+// they can contain the lag.
 bool DiffersInSubstance(const LinkReport& a, const LinkReport& b);
 
 }  // namespace dohle::reconcile

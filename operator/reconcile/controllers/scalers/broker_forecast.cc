@@ -24,7 +24,8 @@ double TotalBytes(const std::vector<TrafficSample>& traffic) {
   return total;
 }
 
-// Gives each partition its traffic, but at most `max_bytes`. Returns the whole traffic of the partitions that it found.
+// Copies `traffic` into the partitions of `topology`, and caps each partition at `max_bytes` per second.
+// Returns the total traffic of the partitions that exist in `topology`, without the cap.
 double SetTraffic(const std::vector<TrafficSample>& traffic, double max_bytes, Topology& topology) {
   std::map<std::pair<std::string_view, int32_t>, ClientTraffic> by_name;
   for (const TrafficSample& sample : traffic) by_name[{sample.topic, sample.partition}] = sample.traffic;
@@ -45,7 +46,8 @@ BalanceGoals Resize(Topology& topology, int32_t brokers) {
   std::map<std::string, std::vector<NodeId>> racks;
   for (BrokerInfo& broker : topology.brokers) {
     racks[broker.rack].push_back(broker.id);
-    // The prediction concerns the cluster after all brokers have started. Its space is estimated separately.
+    // Predict the state in which all brokers are running. Disk space is left out, because the autoscaler
+    // estimates it separately.
     broker.fenced = broker.cordoned = broker.silent = false;
     broker.disk_bytes = broker.disk_free_bytes = -1;
     broker.log_dirs.clear();

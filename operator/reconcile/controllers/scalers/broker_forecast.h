@@ -15,9 +15,13 @@ namespace dohle::reconcile::autoscaling {
 // Returns the partitions with the most client traffic, the busiest first. There are at most api::kMaxBrokers.
 std::vector<PartitionShare> BusiestPartitions(const std::vector<TrafficSample>& traffic);
 
-// Implements BrokerObservation::predict. It adds brokers to the smallest racks of `topology`, or drains the highest ids
-// of the largest racks, and runs the balance planner. Returns nullopt if there is no traffic, if `topology` lacks
-// partitions that have much of it, or if the planner cannot balance the load now.
+// Implements BrokerObservation::predict. Returns the fraction of all client traffic that the busiest broker
+// would serve if the cluster had `brokers` brokers. No partition counts with more than the fraction
+// `max_share`.
+//
+// The function adds brokers to the smallest racks of `topology`, or drains the brokers with the highest ids
+// in the largest racks, and then runs the balance planner. Returns nullopt if there is no traffic, if much of
+// the traffic belongs to partitions that `topology` lacks, or if the planner cannot balance the load now.
 std::optional<double> PredictBusiestShare(Topology topology, const std::vector<TrafficSample>& traffic,
                                           const api::Balance& balance, int32_t brokers, double max_share);
 

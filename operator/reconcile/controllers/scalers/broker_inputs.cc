@@ -13,12 +13,13 @@
 namespace dohle::reconcile::autoscaling {
 namespace {
 
-// Growing a volume is much cheaper than adding a broker, so it comes first.
+// Returns the size that the volume of `claim` can reach by growing automatically. The autoscaler counts on
+// that size, because growing a volume is much cheaper than adding a broker.
 int64_t ReachableBytes(const std::vector<api::StorageVolume>& volumes, const Claim& claim,
                        const VolumeUsage& usage) {
   const auto volume = std::ranges::find(volumes, claim.volume, &api::StorageVolume::name);
   if (volume == volumes.end() || !volume->auto_grow) return usage.total_bytes;
-  // A volume that is well beyond its threshold evidently cannot grow.
+  // If the usage is far above the threshold for growing, the expansion evidently does not work.
   const int64_t stuck_percent = (volume->auto_grow->when_used_percent + 100) / 2;
   if (usage.used_bytes > usage.total_bytes / 100 * stuck_percent) return usage.total_bytes;
   return std::max(usage.total_bytes, api::ParseQuantity(volume->auto_grow->max_size).value_or(0));

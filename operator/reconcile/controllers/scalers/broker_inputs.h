@@ -16,16 +16,20 @@ namespace dohle::reconcile::autoscaling {
 int32_t MinBrokersForTopics(const api::ClusterSpec& spec, const Topology& topology);
 
 // Returns one reading with the used and the total bytes for each broker that reports its volumes. A volume
-// that shares its file system, such as a directory on the node, counts with the bytes of its replicas and the
-// size of its claim. The usage of the file system is ignored there, because adding brokers would not free the
-// space that other programs use. A volume that grows automatically counts with its largest size.
+// that grows automatically counts with its maximum size.
+//
+// A volume may share its file system with other programs, as a directory on the Node does. It then counts
+// with the bytes of its replicas and the size of its claim, because adding brokers would not free the space
+// that those programs use.
 std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const LiveObjects& live,
                                         const Topology& topology);
 
-// Returns the zones that the autoscaler evaluates one by one, or none if a reading in `observed` belongs to no known
-// zone. Unless the spec lists them, it also returns none if there are more zones than replicas, such as one for each
-// machine. The balancer can then move load between them. With a list, it returns none while brokers are leaving, because
-// their load may move to other zones.
+// Returns the zones whose load the autoscaler evaluates separately. The result is empty, so that the cluster
+// is evaluated as a whole, in these cases:
+// - There are fewer than two zones, or a reading in `observed` belongs to no known zone.
+// - spec.zones is empty, and there are more zones than a partition has replicas, for example one zone for
+//   each machine. The balancer can then move load between the zones.
+// - spec.zones is set, and brokers are being removed. Their load may move to other zones.
 std::vector<BrokerZone> ZonesToEvaluate(const ClusterResource& cluster, const BrokerObservation& observed);
 
 }  // namespace dohle::reconcile::autoscaling

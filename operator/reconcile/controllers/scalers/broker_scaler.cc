@@ -25,8 +25,9 @@ namespace {
 
 constexpr int64_t kDiskRefreshIntervalMs = 30'000;
 constexpr int64_t kMaxDiskAgeMs = 3 * kDiskRefreshIntervalMs;
-// The figures change with every observation, so the status is rewritten only after these times. The first applies to a
-// new reason, the second to a new number of brokers, and the third to the figures alone.
+// The figures in the status change with every observation, so the autoscaler waits for these times between
+// two writes. The first applies if the reason has changed, the second if the needed number of brokers has
+// changed, and the third if only the figures in the message have changed.
 constexpr int64_t kNewReasonIntervalMs = 10'000, kNewNeedIntervalMs = 30'000, kNewFiguresIntervalMs = 300'000;
 constexpr int64_t kRetryMs = 60'000;
 // In a dry run, a recommendation is replaced by a lower one only after this time.
@@ -45,7 +46,8 @@ double CoresOf(const api::RawJson& resources) {
   return 1;
 }
 
-// Returns true until the brokers of the spec have started or left, and the balancer has spread the load over them.
+// Returns true while the Cluster is still adapting to its spec: brokers are starting or leaving, or the
+// balancer is spreading the load over them.
 bool IsMoving(const ClusterResource& cluster) {
   const api::ClusterStatus& status = cluster.status;
   const api::Condition* balanced = api::FindCondition(status.conditions, kBalancedCondition);
@@ -138,7 +140,8 @@ BrokerScaler::Cluster& BrokerScaler::ClusterOf(const ClusterResource& resource) 
   cluster.uid = resource.meta.uid;
   cluster.status = resource.autoscaling;
   if (!cluster.status) return cluster;
-  // A difference between the clocks of two operators only changes how long brokers are kept.
+  // Convert the wall-clock times in the status to the monotonic clock. Another operator with a different
+  // clock may have written them, but that only affects how long brokers are kept.
   const int64_t now_ms = NowMs(), offset_ms = now_ms - dependencies_.executor.clock().WallTimeMs();
   cluster.state.last_change = cluster.status->last_change;
   if (const auto& change = cluster.status->last_change)
@@ -246,7 +249,8 @@ env::Task<void> BrokerScaler::ReadTopology(Ref resource, Cluster* cluster) {
   DiscountUploadedBytes(dependencies_.locate(resource->meta.name).tiering, &topology);
   cluster->max_replication_factor = MinBrokersForTopics(resource->spec, topology);
   if (topology.droppable_unknown) {
-    // Disks that were never measured count as outdated, which blocks a scale-in.
+    // It is unknown how much of the data is in the object store, so the disk usage cannot be computed. If
+    // there is no earlier measurement, mark the usage as outdated, which blocks a scale-in.
     cluster->disks_ms = cluster->disks_ms.value_or(NowMs() - kMaxDiskAgeMs - 1);
     co_return;
   }

@@ -89,7 +89,8 @@ class BrokerScaler {
 
   env::Task<void> Evaluate(Ref resource);
   Cluster& ClusterOf(const ClusterResource& resource);
-  // The functions in the result refer to both arguments.
+  // Returns the input for DecideBrokers(). Its callbacks refer to `resource` and `cluster`, so both must
+  // outlive it.
   BrokerObservation Observe(const ClusterResource& resource, Cluster& cluster) const;
   env::Task<void> ReadTopology(Ref resource, Cluster* cluster);
   env::Task<void> ApplyDecision(Ref resource, Cluster* cluster, BrokerDecision decision);

@@ -9,7 +9,7 @@
 
 namespace dohle::reconcile::autoscaling {
 
-// Returns the groups that read `topic` and need a partition for each member.
+// Returns the groups that read `topic` and need a partition for each member, which excludes share groups.
 std::vector<GroupLag> GroupsThatNeedPartitions(const kafka::lag::LagSnapshot& snapshot,
                                                std::string_view topic);
 

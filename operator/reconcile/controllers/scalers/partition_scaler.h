@@ -65,8 +65,10 @@ class PartitionScaler {
     std::map<std::string, Topic, std::less<>> topics;
     std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // The snapshot that was last evaluated.
     env::MonotonicTime lag_expires;
-    kafka::client::TopicReaders readers;  // They are only read while the load of some topic demands growth.
-    bool has_full_volume = false;         // It expires together with `readers`.
+    // The groups that read each topic. They are fetched only while the load of some topic demands more
+    // partitions.
+    kafka::client::TopicReaders readers;
+    bool has_full_volume = false;  // It expires together with `readers`.
     env::MonotonicTime readers_expire;
     int64_t brokers = 0;
     bool busy = false;  // True while this cluster is being evaluated.
