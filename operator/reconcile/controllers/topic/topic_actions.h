@@ -13,7 +13,8 @@
 
 namespace dohle::reconcile {
 
-// Stores the pending deletions, which must all belong to one namespace. They fail if `store` is null.
+// Writes the pending deletions of `changes` to `store`. They must all belong to one namespace. If `store` is
+// null, those changes fail.
 env::Task<void> ScheduleDeletions(DeletionStore* store, const ObservedCluster* observed,
                                   TopicChanges* changes);
 // Returns the ids of the topics that no longer exist.

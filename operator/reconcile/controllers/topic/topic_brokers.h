@@ -12,12 +12,13 @@ namespace dohle::reconcile {
 
 class TopicBrokers {
  public:
-  // Topics settle for fewer replicas than the default if no further broker registers for this long.
+  // While a Cluster has fewer brokers than its spec, a new topic waits for the others. If no further broker
+  // registers for this long, the topic is created with fewer replicas than the default.
   static constexpr absl::Duration kArrivalTimeout = absl::Seconds(30);
 
-  // Reads the defaults from one serving broker of `cluster`, and asks another broker the next time. A failure
-  // keeps the previous values: the operator may lack the permission, and decisions stay safe without them.
-  // Both arguments must outlive the task.
+  // Reads the topic defaults from one serving broker of `cluster`. Each call asks the next broker in turn.
+  // After a failure, the previous values stay and no error is reported, because the operator may lack the
+  // permission and its decisions are safe without the defaults. Both arguments must outlive the task.
   env::Task<void> RefreshConfig(kafka::client::ClusterAdmin* admin,
                                 const kafka::client::ClusterDescription* cluster);
 

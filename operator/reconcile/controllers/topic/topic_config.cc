@@ -18,7 +18,8 @@ namespace {
 
 constexpr const char* kDefaultReplicationFactorKey = "default.replication.factor";
 constexpr std::string_view kCleanupPolicyKey = "cleanup.policy";
-// Tiered storage has no broker default. Turning it off deletes the remote segments or is refused.
+// This setting has no broker-level default to compare with. Removing an override of "true" would either
+// delete the remote segments or be refused.
 constexpr std::string_view kRemoteStorageKey = "remote.storage.enable";
 
 std::string CanonicalTopicValue(std::string_view key, std::string_view value) {
@@ -40,8 +41,9 @@ bool IsThrottleKey(std::string_view key) {
   return key == "follower.replication.throttled.replicas" || key == "leader.replication.throttled.replicas";
 }
 
-// `dohle topic recall` sets the first property while it works. It ends with the second one, without which a
-// cluster that tiers by default would tier the topic again.
+// Returns true for the settings that `dohle topic recall` writes, which the operator must not remove. The
+// command sets dohle.remote.log.recall while it runs, and finally sets remote.storage.enable=false. Without
+// that override, a cluster that tiers topics by default would tier the topic again.
 bool BelongsToRecall(std::string_view key, std::string_view value) {
   return key == "dohle.remote.log.recall" ||
          (key == kRemoteStorageKey && CanonicalTopicValue(key, value) == "false");
@@ -70,7 +72,8 @@ bool RemovalMayDeleteRecords(const std::string& key, const std::string& value,
   const auto fallback = inherited.find(key);
   if (fallback == inherited.end()) return true;
   if (key == kCleanupPolicyKey) {
-    // Each policy deletes records that the other one keeps, so the default must not add a policy.
+    // The policies "delete" and "compact" each remove records that the other one keeps. Removing the override
+    // is therefore unsafe if the default has a policy that the override lacks.
     const std::set<std::string> present = ParseCleanupPolicies(value);
     const std::set<std::string> next = ParseCleanupPolicies(fallback->second);
     return !std::includes(present.begin(), present.end(), next.begin(), next.end());
@@ -154,7 +157,8 @@ TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::cli
     } else if (promoted && kafka::IsCopiedSetting(key)) {
       continue;
     } else if (key == kafka::kPartitionerProperty && overrides.contains(kafka::kGrowthsProperty)) {
-      // The brokers forget the growths only for this value. The next pass removes it.
+      // The brokers discard their history of the topic's partition increases only when the partitioner is set
+      // to this value. Set it first. The next pass then removes the setting.
       plan.changes.emplace_back(key, std::string(kafka::kNoPartitioner));
     } else {
       plan.changes.emplace_back(key, std::nullopt);

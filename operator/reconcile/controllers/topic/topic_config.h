@@ -4,8 +4,9 @@
 // exception is an override that keeps records for longer than the default would: deleted records cannot be
 // restored, so only an explicit value may shorten retention.
 //
-// The settings that a link copies belong to the source while the topic is a mirror. After the promotion, those that the
-// spec omits stay, because applications depend on them, for example on the size limit and the type of timestamps.
+// While a topic is a mirror, the link copies some settings from the source topic, and the operator does not
+// change those. After the mirror is promoted, such a setting stays even if the spec omits it. Applications
+// may depend on it, for example on the maximum record size or on the timestamp type.
 #pragma once
 
 #include <cstdint>
@@ -34,8 +35,8 @@ int32_t DefaultReplicationFactor(const BrokerConfig& broker);
 // Properties that cannot be derived from `broker` are absent.
 kafka::client::TopicConfigs InheritedRetention(const BrokerConfig& broker);
 
-// Returns spec.config and the settings that spec.preserveKeyOrder stands for. `order` provides the partitioner that the
-// operator has adopted.
+// Returns spec.config, plus the topic settings that implement spec.preserveKeyOrder. If the spec names no
+// partitioner, the one in `order` is used, which the operator has detected earlier.
 api::StringPairs WantedTopicConfig(const api::TopicSpec& spec,
                                    const std::optional<api::KeyOrderStatus>& order);
 

@@ -84,7 +84,8 @@ TopicController::TopicController(ControllerContext context, Dependencies depende
     owners_.Update(before, IfCompeting(after));
     if (after != nullptr) {
       Wake(KafkaKey(*after));
-      // The Topic may have cancelled a deletion that was made through another address.
+      // The Topic may have cancelled a pending deletion whose Topic used another address for the same
+      // cluster. Wake the worker for that address too.
       if (const auto pending = deletions_.Find(*after, after->status.topic_id))
         Wake(KafkaKey(pending->topic));
     }
@@ -155,7 +156,8 @@ std::vector<api::PendingTopicDeletion> TopicController::PendingDeletionsOf(
   return listed;
 }
 
-// Kubernetes no longer counts a deleted Topic, although its topic still occupies the brokers.
+// A ResourceQuota stops counting a Topic when it is deleted, although the Kafka topic occupies the brokers
+// until its grace period ends. This check therefore adds the pending deletions.
 env::Task<Status> TopicController::CheckQuota(std::string ns) {
   const int64_t pending = std::ranges::count_if(deletions_.records(),
                                                 [&](const auto& entry) { return entry.second->ns() == ns; });
@@ -286,7 +288,8 @@ TopicInputs TopicController::InputsOf(const std::string& key, ClusterWorker& wor
 }
 
 std::vector<std::string> TopicController::NamespacesWithIgnoredTopics() const {
-  // The Topics of a forbidden namespace manage nothing, just like those of a namespace that is not watched.
+  // Only the namespaces that exceed their limits count. If the operator may not list the Topics of a
+  // namespace, it does not reconcile them, so they own no topic.
   if (context_.shares == nullptr) return {};
   return context_.shares->Exceeding(k8s::kTopics.plural);
 }
@@ -295,8 +298,9 @@ bool TopicController::MayShareCluster(bool names_cluster, const std::string& oth
   return !names_cluster || Allows(dependencies_.bootstrap_servers_namespaces, other_ns);
 }
 
-// A Topic that may not use its servers must not affect other Topics. If it already manages a topic, it keeps
-// its claim, so that no other Topic changes or deletes that topic before an administrator has decided.
+// If a Topic uses spec.bootstrapServers in a namespace that is not allowed to, it must not block other
+// Topics. The exception is a Topic that already manages a Kafka topic. It stays the owner, so that no other
+// Topic changes or deletes that topic before an administrator has decided what to do.
 TopicRef TopicController::IfCompeting(const TopicRef& topic) const {
   if (topic == nullptr || topic->spec.cluster || !topic->status.topic_id.empty()) return topic;
   return Allows(dependencies_.bootstrap_servers_namespaces, topic->meta.name.ns) ? topic : nullptr;

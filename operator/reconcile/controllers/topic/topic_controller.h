@@ -63,8 +63,8 @@ class TopicController : public ResourceController {
   const runtime::Informer<TopicResource>& topics() const { return topics_; }
   runtime::Informer<TopicResource>& topics() { return topics_; }
   const DeletionStore& deletions() const { return deletions_; }
-  // Returns the pending deletions for the status of a Cluster, including those of Topics that reached it through
-  // spec.bootstrapServers. The earliest comes first.
+  // Returns the pending deletions of a Cluster's topics, for its status. The result includes those of Topics
+  // that reached the Cluster through spec.bootstrapServers, and is sorted by the end of the grace period.
   std::vector<api::PendingTopicDeletion> PendingDeletionsOf(const k8s::ObjectName& cluster,
                                                             const std::string& cluster_id) const;
 
@@ -95,8 +95,9 @@ class TopicController : public ResourceController {
   // Returns `topic` if it may own a Kafka topic or become its next owner, and null otherwise.
   TopicRef IfCompeting(const TopicRef& topic) const;
   std::vector<std::string> NamespacesWithIgnoredTopics() const;
-  // Returns true if Topics in `other_ns` can reach the Kafka cluster of a Topic in another namespace. That needs
-  // spec.bootstrapServers on one side. `names_cluster` states whether that Topic has spec.cluster instead.
+  // Returns true if a Topic in `other_ns` could reach the same Kafka cluster as a given Topic in a different
+  // namespace. That is possible only if one of them uses spec.bootstrapServers. `names_cluster` is true if
+  // the given Topic uses spec.cluster.
   bool MayShareCluster(bool names_cluster, const std::string& other_ns) const;
 
   const ControllerContext context_;
@@ -114,8 +115,9 @@ class TopicController : public ResourceController {
 };
 
 // Returns the key of the Kafka cluster that `topic` refers to. The key is "NAMESPACE/CLUSTER" for a Cluster
-// resource, "NAMESPACE/=SERVERS" for explicit bootstrap servers, and "" if the spec names neither. If the Topic
-// uses TLS or credentials, a space and their description follow, so that Topics never share an identity.
+// resource, "NAMESPACE/=SERVERS" for explicit bootstrap servers, and "" if the spec names neither. If the
+// Topic uses TLS or credentials, a space and their description are appended, so that Topics with different
+// credentials never share a connection.
 std::string KafkaKey(const TopicResource& topic);
 
 }  // namespace dohle::reconcile

@@ -45,7 +45,8 @@ void WithdrawUnsupportedClaims(TopicDecision& decision, const TopicInput& input,
     ready->message = cluster.message;
   } else if (IsReady(status) && unwritable != cluster.unwritable_topics.end()) {
     ready->status = "False";
-    // The other reasons stay, because they record a change of the replicas for the next pass.
+    // Keep any other reason, because the next pass reads it to find out whether the replicas are being
+    // changed.
     if (ready->reason == kReasonReady) ready->reason = kReasonPartitionsUnwritable;
     ready->message = unwritable->second + " The status of " + cluster.name + " names the next step.";
   } else {

@@ -1,5 +1,5 @@
-// The input and the output of the decision for one Topic (topic_plan.h), and the edits of a decision that its
-// planners share. All functions are pure.
+// Declares the input and the output of DecideTopic() (topic_plan.h), and helpers with which the planners fill
+// in a TopicDecision. All functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -36,7 +36,9 @@ struct KafkaCluster {
   std::string name;       // The name in messages: "Cluster demo", or the bootstrap servers.
   std::string bootstrap;  // "host:port,host:port". Set in the state kReady.
   std::string message;    // Explains the states kNotReady, kNotAllowed and kNoCredentials.
-  bool external = false;  // True for spec.bootstrapServers. The reconciler then throttles copies itself.
+  // True if the Topics use spec.bootstrapServers. The Topic reconciler then sets the replication throttle
+  // itself.
+  bool external = false;
   // The Cluster's desired and ready brokers and its default replication factor. All are 0 if `external`.
   int32_t brokers = 0;
   int32_t ready_brokers = 0;
@@ -45,7 +47,8 @@ struct KafkaCluster {
   std::optional<int32_t> max_moves_in_flight;
   // The credentials for `bootstrap`, or null for plaintext.
   std::shared_ptr<const ClientSecurity> security;
-  // True if the state is kNotReady for longer than a restart, so that the state of the topics is unknown.
+  // True if the state has been kNotReady for longer than a restart takes. The state of the topics then counts
+  // as unknown.
   bool outage = false;
   // Maps each topic that has refused writes for some seconds to a sentence with the cause. Empty if `external`.
   std::map<std::string, std::string> unwritable_topics;
@@ -79,7 +82,8 @@ struct ObservedCluster {
   StatusOr<bool> scope_deleted = absl::UnknownError("the namespace and the CRD were not checked");
   Status quota;
   std::map<std::string, backup::RestoreProgress> restores;  // The key is the name of the topic.
-  // Maps each missing topic that the link may still create to a clause with the reason for waiting.
+  // The topics that do not exist yet, but that the cluster link may still create as mirrors. Each value is a
+  // clause that explains why the operator waits instead of creating the topic.
   std::map<std::string, std::string> awaited_mirrors;
 
   // Returns true if the pass has seen the cluster's topics.
@@ -105,7 +109,8 @@ struct TopicInput {
   std::optional<kafka::GrowthObstacle> growth_obstacle;
   // Unset without spec.preserveKeyOrder, and while it is unknown.
   std::optional<KeyOrderMeasurement> key_order;
-  // Describes the readers that a growth has left behind. It is empty if there are none, and unset while that is unknown.
+  // A message about consumers that still read only the partitions that existed before the topic grew (see
+  // unread_partitions.h). It is empty if there are none, and unset while that is unknown.
   std::optional<std::string> unread_partitions;
 };
 
@@ -148,15 +153,16 @@ struct TopicDecision {
 };
 
 // Sets the Ready condition and the topic name in `decision.status`. `cause` is the reason of the condition.
-// If `cause` is kReplicasChanging, the Progressing condition is set to the same values. Otherwise the
+// If `cause` is kReasonMovingReplicas, the Progressing condition is set to the same values. Otherwise the
 // Progressing condition is removed.
 void SetReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed, bool ready,
               std::string_view cause, std::string message);
 // Sets Ready to False, and emits a warning if the reason is new.
 void ReportNotReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
                     std::string_view cause, std::string message);
-// Withdraws the claims of `decision.status` that the observation does not support. The measurements of a topic
-// that cannot be observed become unknown, and a topic that refuses writes is not Ready.
+// Corrects `decision.status` where it reports more than the operator has observed. If the cluster is
+// unavailable and the Topic is not Ready, the measurements become unknown. If the topic refuses writes, the
+// Topic is no longer Ready.
 void WithdrawUnsupportedClaims(TopicDecision& decision, const TopicInput& input,
                                const ObservedCluster& observed);
 // Makes `decision` remove the finalizer if the Topic has it.

@@ -11,7 +11,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// Lets a deleted Topic go without deleting its topic, and explains why in a warning.
+// Removes the finalizer of a deleted Topic without deleting its Kafka topic, and explains why in a warning.
 void LeaveTopic(TopicDecision& decision, const TopicInput& input, std::string_view event, std::string cause) {
   DropFinalizer(decision, input);
   decision.Warn(event, "Did not delete topic {}: {}", input.resource->KafkaName(), cause);
@@ -21,7 +21,8 @@ int32_t GraceSecondsOf(const api::TopicSpec& spec) {
   return spec.deletion_grace_period_seconds.value_or(api::kDefaultDeletionGraceSeconds);
 }
 
-// Lets a deleted Topic go, and has its topic deleted when the grace period ends. This needs no broker.
+// Removes the finalizer of a deleted Topic, and schedules the deletion of its Kafka topic for the end of the
+// grace period. This works while the brokers are unavailable.
 void ScheduleDeletion(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   const TopicResource& resource = *input.resource;
   PendingDeletion deletion{resource, input.deletion_seen_ms + int64_t{1000} * GraceSecondsOf(resource.spec)};

@@ -9,10 +9,12 @@
 
 namespace dohle::reconcile {
 
-// The operator tries this long to delete a topic before it lets the Topic go and leaves the topic behind.
+// The operator tries this long to delete a Kafka topic. It then removes the Topic's finalizer and leaves the
+// topic in Kafka.
 inline constexpr int64_t kDeletionTimeoutMs = 30'000;
-// The decision is made this long after the Topic was deleted. If the Cluster, the namespace or the CRD is deleted
-// during that time, the topic is kept even if it has no grace period.
+// The operator waits this long after a Topic was deleted before it decides about the Kafka topic. If the
+// Cluster, the namespace or the CRD is deleted during that time, the topic is kept, even if it has no grace
+// period.
 inline constexpr int64_t kDeletionDelayMs = 2'000;
 
 // Returns a decision that deletes the topic, schedules its deletion, leaves it behind, or waits.
@@ -23,9 +25,9 @@ bool IsDeletionDisabled(const Status& cause);
 inline constexpr std::string_view kDeletionIsDisabled = "the brokers have delete.topic.enable=false.";
 
 // Replaces the status and the events of `decision` with a report that the topic cannot be deleted because of
-// `cause`. Keeps the finalizer until kDeletionTimeoutMs have passed, and then removes it and leaves the topic
-// behind. The timeout does not start at the first failure. It starts at the Topic's deletion timestamp or
-// when the operator first saw the deletion, whichever is later. If IsDeletionDisabled(), it does not wait.
+// `cause`. The finalizer stays until kDeletionTimeoutMs after the operator first saw the Topic's deletion. It
+// is then removed, and the topic is left in Kafka. If IsDeletionDisabled(cause) is true, that happens at
+// once.
 void FailDeletion(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
                   const Status& cause);
 

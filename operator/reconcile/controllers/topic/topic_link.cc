@@ -13,8 +13,10 @@
 namespace dohle::reconcile {
 namespace {
 
-// Returns true if the Topic would remove a setting that its topic keeps if a link has copied it. The settings of the
-// retention need no link to be safe. The others remain only on promoted topics, so no other topic causes polling.
+// Returns true if `spec` omits a setting in `configs` that must stay if the topic is a promoted mirror. The
+// caller then has to ask the controller whether it is one. Retention settings do not count, because
+// PlanTopicConfig() protects them on every topic. On an ordinary topic, the operator removes the setting, so
+// the request is not repeated.
 bool MayDropCopiedSetting(const api::TopicSpec& spec, const kafka::client::TopicConfigs& configs) {
   return !configs.contains(kafka::kLinkSourceProperty) &&
          std::ranges::any_of(configs, [&](const auto& setting) {
@@ -54,7 +56,7 @@ env::Task<void> ObserveLink(KafkaClient* kafka, const std::vector<TopicCandidate
       if (candidate.owns_topic() && MayDropCopiedSetting(candidate.resource->spec, configs->second))
         maybe_promoted.push_back(name);
     } else if (!snapshot->topics.contains(name) && !candidate.resource->spec.restore) {
-      // A pattern with a mistake may have been meant for any topic.
+      // If a pattern is invalid, it may have been meant to select any topic, so all missing topics wait.
       if (!selection.ok() || selection->HasTopic(name)) missing.push_back(name);
     }
   }
@@ -65,7 +67,8 @@ env::Task<void> ObserveLink(KafkaClient* kafka, const std::vector<TopicCandidate
     if (std::string why = WhyAwaitMirror(name, *spec, observed); !why.empty())
       snapshot->observed.awaited_mirrors[name] = std::move(why);
   }
-  // Apache Kafka has no link, and the credentials of a Topic may not suffice to ask.
+  // Ignore these errors. Apache Kafka does not support links, and the Topic's credentials may lack the
+  // permission to describe one.
   if (absl::IsUnimplemented(observed.status()) || absl::IsPermissionDenied(observed.status())) co_return;
   for (const std::string& name : maybe_promoted) {
     if (!observed.ok()) {

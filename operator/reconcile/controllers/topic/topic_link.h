@@ -1,5 +1,6 @@
-// Keeps Topics from interfering with the link of their Cluster. A Topic must not take the name of a future mirror, and
-// must not change what the link copies. topic_config.h has the rules for the settings.
+// A cluster link creates mirror topics and copies some of their settings from the source cluster. These
+// functions keep Topics from interfering with that. The operator must not create a topic whose name a mirror
+// will need, and must not change a copied setting. topic_config.h has the rules for the settings.
 #pragma once
 
 #include <string>
@@ -11,17 +12,23 @@
 
 namespace dohle::reconcile {
 
-// Returns why the missing topic `name`, which the patterns of `spec` select, must not be created now, or "". Pure.
+// The topic `name` does not exist, and the patterns of the link `spec` select it. Returns why the operator
+// must wait for the link instead of creating the topic, or "" if it may create the topic. Pure.
 std::string WhyAwaitMirror(const std::string& name, const api::Link& spec,
                            const StatusOr<link::LinkStatus>& observed);
 
-// Fills in ObservedCluster::awaited_mirrors, and adds kafka::kLinkResultProperty, which the brokers do not describe, to
-// the settings of promoted topics. If the controller does not respond, it removes the settings of possibly promoted
-// topics, which postpones their changes. It runs on the executor of `kafka`, and its arguments must outlive it.
+// Asks the active controller for the state of the link, and fills in ObservedCluster::awaited_mirrors. It
+// also adds kafka::kLinkResultProperty to the settings of promoted mirrors in `snapshot`, because the brokers
+// do not report that setting.
+//
+// If the controller does not respond, the settings of topics that may be promoted mirrors are removed from
+// `snapshot`, which postpones changes to them. The task runs on the executor of `kafka`, and its arguments
+// must outlive it.
 env::Task<void> ObserveLink(KafkaClient* kafka, const std::vector<TopicCandidate>* candidates,
                             TopicSnapshot* snapshot);
 
-// Returns true if the missing topic must not be created now, and then reports that. Pure.
+// Returns true if a missing topic must not be created yet, because the link may create it as a mirror. In
+// that case, it also sets the Ready condition in `decision`. Pure.
 bool AwaitsMirror(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed);
 // Sets status.mirror for an existing topic, and returns whether the topic is a mirror. Pure.
 bool ReportMirror(TopicDecision& decision, const TopicInput& input);

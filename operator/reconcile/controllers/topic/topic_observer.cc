@@ -175,7 +175,8 @@ std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const To
   input.topic = FindByTopic(snapshot.topics, resource);
   if (inputs.deletions != nullptr && input.topic != nullptr)
     input.pending = inputs.deletions->Find(resource, ToString(input.topic->id));
-  // Towards other tenants, a deleted Topic owns its topic until the grace period ends.
+  // During the grace period, the deleted Topic still counts as the owner, so that a Topic of another tenant
+  // cannot take over its records.
   if (input.pending != nullptr && input.status->topic_id != input.pending->topic_id() &&
       !MayCancel(resource, input.pending->topic))
     input.ownership = {.other_owner = input.pending->topic.meta.name, .successor = std::nullopt};
@@ -187,7 +188,8 @@ std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const To
   input.scaling = ScalingOf(resource, inputs);
   if (input.topic != nullptr && candidate.owns_topic() && DOHLE_RULE(review_growth) &&
       NeedsReaders(resource, *input.topic, input.scaling)) {
-    // The autoscaler may have made its request after the observation.
+    // If the autoscaler requested the partitions after the observation, the topic's clients were not
+    // examined. Wait for the next pass.
     const auto* of_producers = FindByTopic(snapshot.producer_obstacles, resource);
     if (!snapshot.readers || (resource.spec.preserve_key_order && of_producers == nullptr))
       return std::nullopt;

@@ -18,10 +18,12 @@ class TopicObserver {
   TopicObserver(const env::Clock& clock, TopicOwners& owners) : clock_(clock), owners_(owners) {}
 
   // Adds the brokers, the topics and their configurations to `snapshot`, whose `observed.cluster` must be
-  // set. It also claims the topic of each candidate and stores the result in the candidate. If `full_resync`
-  // is true or there are many candidates, it lists all topics of the cluster instead of only the candidates'
-  // topics. Returns an error if the cluster does not respond. An error about a single topic only leaves a gap
-  // in the snapshot. The arguments must outlive the task.
+  // set. It also calls TopicOwners::Claim() for each candidate, and stores the result in the candidate. The
+  // arguments must outlive the task.
+  //
+  // If `full_resync` is true or there are many candidates, all topics of the cluster are listed, and
+  // otherwise only those of the candidates. Returns an error if the cluster does not respond. After an error
+  // about a single topic, only the data for that topic is missing from the snapshot.
   env::Task<Status> Observe(KafkaClient* kafka, bool full_resync, std::vector<TopicCandidate>* candidates,
                             TopicSnapshot* snapshot);
 
@@ -53,9 +55,10 @@ env::Task<void> ObserveReaders(KafkaClient* kafka, const std::vector<TopicCandid
                                const TopicInputs* inputs, TopicSnapshot* snapshot);
 
 // Returns the planner's input for `candidate`, which points into `snapshot`. Returns nothing if the snapshot
-// has a gap, in which case the Topic must wait for a later pass. If the cluster is unavailable, or if the
-// Topic has an invalid spec and is not being deleted, the result has nothing from Kafka. A null
-// TopicInput::topic then does not mean that the topic is missing.
+// lacks data that the decision needs, in which case the Topic must wait for a later pass.
+//
+// If the cluster is unavailable, or if the Topic has an invalid spec and is not being deleted, the result has
+// no data from Kafka. A null TopicInput::topic then does not mean that the topic is missing.
 std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const TopicSnapshot& snapshot,
                                        const TopicInputs& inputs);
 

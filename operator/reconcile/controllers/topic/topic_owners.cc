@@ -9,8 +9,9 @@
 namespace dohle::reconcile {
 namespace {
 
-// Orders Topics with equal evidence, which a restore from a backup can leave behind. The creator of
-// the topic comes first, then the older Topic, and then the one in the Cluster's own namespace.
+// Returns a sort key that decides between Topics with equally strong evidence of ownership, which can happen
+// after a restore from a backup. The Topic that created the Kafka topic comes first, then the older Topic,
+// and then the one in the Cluster's own namespace.
 auto SeniorityOf(const TopicResource& topic) {
   return std::tuple(topic.status.origin != api::TopicOrigin::kCreated, topic.meta.creation_time_ms,
                     !topic.spec.cluster.has_value(), std::tie(topic.meta.name));
@@ -50,7 +51,8 @@ std::optional<TopicOwnership> TopicOwners::Claim(const TopicResource& resource, 
     const Evidence evidence = EvidenceOf(entry, resource, cluster_id, topic_id);
     const bool same_cluster = evidence != Evidence::kNone || HaveSameAddress(other, resource) ||
                               entry.cluster_id == cluster_id || other.status.cluster_id == cluster_id;
-    // Another tenant cannot stop a deletion that has already been requested.
+    // A Topic that another tenant creates after the owner was deleted does not become the successor, because
+    // that would let the tenant stop the deletion.
     const bool too_late = resource.meta.deleting() &&
                           other.meta.creation_time_ms > *resource.meta.deletion_time_ms &&
                           !MayCancel(other, resource);

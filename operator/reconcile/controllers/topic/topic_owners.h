@@ -33,7 +33,8 @@ class TopicOwners {
   // existing Topics must have been recorded before the first call of Claim().
   void Update(const TopicRef& before, const TopicRef& after);
 
-  // Returns true if a Topic which Update() has not recorded may own the topic of a Topic in the given cluster.
+  // A callback that returns true if an ignored Topic, which was never passed to Update(), may own the Kafka
+  // topic of `topic` in the cluster `cluster_id`.
   using RivalCheck = std::function<bool(const TopicResource& topic, const std::string& cluster_id)>;
   void SetIgnoredRivals(RivalCheck exist) { has_ignored_rivals_ = std::move(exist); }
 

@@ -32,34 +32,38 @@ struct TopicInputs {
   size_t total_topics = 0;
   // Returns the measurements of a topic, if there are any.
   std::function<std::optional<api::TopicMetrics>(const std::string& topic)> metrics;
-  // Returns what the brokers have recently reported about the order of a topic's keys, if all of them have.
+  // Returns the brokers' recent measurements of a topic's key order, or nothing unless all brokers have
+  // reported.
   std::function<std::optional<KeyOrderMeasurement>(const std::string& topic)> key_order;
   // Returns the result of UnreadPartitions::Check(), or nothing without a current measurement.
   std::function<std::optional<std::string>(const std::string& topic, int32_t partitions)> unread_partitions;
   // Returns the autoscaler's decision for a topic, if there is one.
   std::function<std::optional<TopicScaling>(const std::string& topic)> scaling;
-  // Returns true if the replicas of all these topics may be copied now. It is called in each pass until it
-  // agrees. If it is not set, copying is always allowed.
+  // Returns true if the replicas of all these topics may be copied now. Each pass calls it again until it
+  // returns true. If it is not set, copying is always allowed.
   std::function<bool(const std::set<std::string>& topics)> may_copy;
-  // Returns true if this Topic still exists. It is asked about Topics that are no longer in `topics`, which
-  // happens when a change of their credentials moves them to another reconciler.
+  // Returns true if the Topic with this name and uid still exists. A Topic that is no longer in `topics` need
+  // not have been deleted, because a change of its credentials moves it to another reconciler.
   std::function<bool(const k8s::ObjectName& name, const std::string& uid)> exists;
-  // The pending deletions of all clusters. Without a store, a topic that needs a grace period is left behind.
+  // The store for the pending deletions of all clusters. If it is null, a topic that needs a grace period is
+  // never deleted.
   DeletionStore* deletions = nullptr;
   std::vector<PendingDeletionRef> pending;  // The pending deletions that were requested through this address.
   // Returns true if a deleted Topic of this cluster is waiting for the removal of its finalizer right now.
   std::function<bool()> deletion_waiting;
   // Returns an error if the namespace has no quota left for another topic.
   std::function<env::Task<Status>()> check_quota;
-  // If it is set, the responses of the brokers are charged to `owner`.
+  // If `shares` is set, the brokers' responses count against the memory limit for the namespace of `owner`.
   k8s::NamespaceShares* shares = nullptr;
   std::string owner;
   LookupTurns* lookups = nullptr;  // It is optional.
-  // Selects the Topics that can refer to the same Kafka cluster, except in the namespaces whose Topics are ignored.
+  // Before it deletes a topic, the sweeper lists the Topics that could refer to it, using this selector. The
+  // selector excludes the other namespaces that have ignored Topics.
   k8s::Selector rivals;
   // If it is not empty, only Topics in these namespaces can reach the Kafka cluster.
   std::set<std::string, std::less<>> reaching;
-  // Returns a namespace that `rivals` excludes if one of its Topics may refer to the topic, and otherwise "".
+  // Checks the namespaces that `rivals` excludes. Returns one in which an ignored Topic may refer to the
+  // Kafka topic `topic`, or "" if there is none.
   std::function<std::string(const std::string& topic)> ignored_rival;
 };
 
@@ -88,7 +92,8 @@ struct TopicSnapshot {
   Topology topology;  // It is only fetched if replication factors or throttles need attention.
   StringMap<ObservedReplication> replication;
   std::optional<kafka::client::TopicReaders> readers;  // They are only read if a topic is about to grow.
-  // Has an entry for each topic that is about to grow in the order of its keys. See FindProducerObstacle().
+  // The result of FindProducerObstacle() for each topic with spec.preserveKeyOrder that is about to gain
+  // partitions.
   StringMap<std::optional<kafka::GrowthObstacle>> producer_obstacles;
 };
 
@@ -100,7 +105,8 @@ struct TopicChange {
   Status failure;         // The error of a failed action or write, or OK.
   bool reported = false;  // True if `decision.status` shows `failure`.
 
-  // Stops working on the Topic in this pass because of `error`, which the user sees only if it lasts for a minute.
+  // Stops working on the Topic in this pass because of `error`. The status shows the error only if the
+  // failures continue for a minute.
   void Abandon(Status error) {
     failure = std::move(error);
     reported = false;

@@ -52,7 +52,8 @@ void RecordDeletionPolicy(const api::TopicSpec& spec, api::TopicStatus& status) 
 }
 
 void DecideConflict(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
-  // A restored status may name this Topic as the owner too. Clearing the id ends that.
+  // After a restore, this Topic's status may also contain the topic's id, which would make it compete with
+  // the real owner. Clear the status to prevent that.
   decision.status = {};
   decision.status.conditions = input.status->conditions;
   api::RemoveCondition(decision.status.conditions, kDegradedCondition);
@@ -78,8 +79,8 @@ void DecideConflict(TopicDecision& decision, const TopicInput& input, const Obse
                   ToString(*input.ownership.other_owner), input.resource->KafkaName()));
 }
 
-// Makes the Topic the owner instead of the deleted one. The pending deletion is dropped only after this status
-// has been stored, so the topic always has an owner.
+// A new Topic refers to a Kafka topic whose deletion is pending, so it becomes the owner. The sweeper drops
+// the pending deletion only after this status has been stored, so the topic always has an owner.
 void CancelDeletion(TopicDecision& decision, const TopicInput& input) {
   const api::TopicStatus& deleted = input.pending->topic.status;
   decision.status.cluster_id = deleted.cluster_id;
@@ -106,7 +107,8 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Obse
   if (!had_topic && !observed.quota.ok())
     return ReportNotReady(decision, input, observed, kReasonQuotaExceeded,
                           std::string(Message(observed.quota)));
-  // A topic that is created again gets the values of its predecessor for the fields that the spec omits.
+  // If the Kafka topic is created again, the fields that the spec omits get the values from the status, which
+  // describes the previous topic.
   int32_t replicas = spec.replicas.value_or(std::max(observed.default_replicas, status.replicas));
   if (observed.brokers_arriving && observed.brokers < replicas && replicas <= observed.cluster.brokers) {
     SetReady(decision, input, observed, false, kReasonWaitingForBrokers,
@@ -123,10 +125,13 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Obse
                     input.resource->KafkaName(), replicas, CountText(observed.brokers, "broker"),
                     observed.brokers));
   }
-  // KafkaError counts as announced, because alternating between two reasons would write at every attempt.
+  // The reason Pending records that the operator is about to create the topic (see below). KafkaError counts
+  // too, because a failed attempt sets it. Alternating between the two would write the status at every
+  // attempt.
   const bool announced = ReadyReason(status) == kReasonPending || ReadyReason(status) == kReasonKafkaError;
   if (spec.adoption_policy == api::AdoptionPolicy::kRefuse && !had_topic && !announced && !spec.restore) {
-    // This status lets a restarted operator accept the topic instead of refusing to adopt it.
+    // Record the intention before creating the topic. If the operator restarts just after the creation, it
+    // then accepts the existing topic instead of refusing to adopt it.
     SetReady(decision, input, observed, false, kReasonPending, "The topic is about to be created.");
     decision.requeue_after = absl::ZeroDuration();
     return;
@@ -177,8 +182,9 @@ bool Adopt(TopicDecision& decision, const TopicInput& input, const ObservedClust
                     name));
     return false;
   }
-  // A Topic outside the Cluster may belong to another tenant. Its configuration and its deletion policy must
-  // not take effect merely because the owner has been deleted.
+  // This Topic lost a conflict, and the owner has since been deleted. Because it uses spec.bootstrapServers,
+  // it may belong to another tenant. Its configuration and deletion policy must not take effect on the former
+  // owner's topic until its spec is changed.
   if (resource.spec.bootstrap_servers && ReadyReason(*input.status) == kReasonResourceConflict &&
       input.status->observed_generation == resource.meta.generation) {
     decision.release_claim = true;
@@ -189,7 +195,8 @@ bool Adopt(TopicDecision& decision, const TopicInput& input, const ObservedClust
                     name));
     return false;
   }
-  // An announcement does not prove who created the topic. In doubt it counts as adopted, which retains it.
+  // The reason Pending shows only that the operator meant to create the topic, and not that it did. Such a
+  // topic counts as adopted, so that by default it is retained when the Topic is deleted.
   decision.status.origin = created ? api::TopicOrigin::kCreated : api::TopicOrigin::kAdopted;
   if (created) {
     decision.Inform("TopicCreated", "Created topic {}.", name);
@@ -217,11 +224,14 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Obser
   const std::string& name = input.resource->KafkaName();
   TopicConfigPlan plan = PlanTopicConfig(WantedTopicConfig(input.resource->spec, decision.status.key_order),
                                          *input.configs, observed.inherited_config);
-  // The controller sets this property when it tiers a topic by default, which deserves no warning.
+  // If the cluster tiers topics by default, the Kafka controller sets this property itself. Do not warn that
+  // the spec omits it.
   if (observed.cluster.tiering.enabled)
     std::erase_if(plan.kept, [](const auto& kept) { return kept.first == "remote.storage.enable"; });
-  // Removing the partitioner forgets the barriers forever, so a restored or adopted topic keeps it. The user gives up
-  // the order by disabling spec.preserveKeyOrder.
+  // A restored or adopted topic may have grown with key order preserved, although its Topic lacks
+  // spec.preserveKeyOrder. Keep its settings, because removing the partitioner makes the brokers permanently
+  // discard the offsets that keep the keys in order. To give up the order, the user must set
+  // spec.preserveKeyOrder and then remove it.
   if (!input.resource->spec.preserve_key_order && !input.status->key_order &&
       input.configs->contains(kafka::kGrowthsProperty)) {
     std::erase_if(plan.changes, [](const auto& change) {
@@ -274,8 +284,9 @@ void ReportScaling(TopicDecision& decision, const TopicInput& input, const Obser
   }
 }
 
-// Returns true if the pass that wrote `status` found no surplus replicas. A Topic that is not Ready can prove that
-// too, if its reason is one that is only reported after the replicas have been compared with the spec.
+// Returns true if `status` proves that the topic had no more replicas than the spec when the status was
+// written. Even if the Topic was not Ready, the reasons below prove that, because a pass reports them only
+// after it has compared the replicas with the spec.
 bool HadNoSurplusReplicas(const api::TopicStatus& status) {
   const std::string_view cause = ReadyReason(status);
   if (IsReady(status)) return cause != kReasonExtraReplicas;
@@ -285,8 +296,9 @@ bool HadNoSurplusReplicas(const api::TopicStatus& status) {
          cause == kReasonPartitionsUnread;
 }
 
-// Returns true if the user lowered spec.replicas. Surplus replicas of any other origin, such as an adoption
-// or a manual reassignment, are never dropped. If a failure has hidden the origin, the replicas stay.
+// Returns true if the user has lowered spec.replicas. Only then does the operator remove replicas. It keeps
+// extra replicas that an adopted topic already had, or that a manual reassignment added. It also keeps them
+// if a failure has overwritten the status, so that their origin is unknown.
 bool ReductionIsRequested(const TopicInput& input) {
   const api::TopicStatus& status = *input.status;
   const std::optional<int32_t>& replicas = input.resource->spec.replicas;
@@ -325,7 +337,8 @@ bool DecideReplicas(TopicDecision& decision, const TopicInput& input, const Obse
   return true;
 }
 
-// Returns the message about the readers that a growth has left behind, or an empty string. It warns about new ones.
+// Returns the message about consumers that do not read the topic's new partitions, or "" if there are none.
+// Adds a warning event when the message changes.
 std::string ReportUnreadPartitions(TopicDecision& decision, const TopicInput& input) {
   const api::Condition* ready = api::FindCondition(input.status->conditions, kReadyCondition);
   const std::string before = ReadyReason(*input.status) == kReasonPartitionsUnread ? ready->message : "";
@@ -344,7 +357,8 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Obse
   UpdateFinalizer(decision, input, EffectiveDeletionPolicy(spec, status));
   status.cluster_id = observed.cluster_id;
   status.topic_id = ToString(topic.id);
-  // After a restore without the status, any other Topic simply adopts its topic again.
+  // The annotation lets a Topic recognize its Kafka topic after a restore that drops the status. Only a Topic
+  // that could not simply adopt the topic again needs it.
   decision.annotate = input.resource->annotated_id != status.topic_id &&
                       (spec.adoption_policy == api::AdoptionPolicy::kRefuse || input.ownership.successor ||
                        (spec.restore && !ContradictsRestore(input, observed)));
@@ -396,7 +410,8 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Obse
 
 void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   const KafkaCluster& cluster = observed.cluster;
-  // The reason is the only record of the conflict, and Adopt() depends on it.
+  // Keep the reason ResourceConflict while an external cluster is unavailable. It is the only record that
+  // this Topic lost a conflict, which Adopt() needs to know.
   if (cluster.external && ReadyReason(*input.status) == kReasonResourceConflict) return;
   switch (cluster.state) {
     case KafkaCluster::State::kNotFound:
@@ -411,7 +426,8 @@ void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, cons
       return ReportNotReady(decision, input, observed, kReasonClusterNotFound,
                             fmt::format("{} is being deleted.", cluster.name));
     case KafkaCluster::State::kNotReady:
-      // The Cluster reports its own state, so its Topics emit no event. A restart leaves them Ready.
+      // The Cluster reports its own state, so its Topics emit no event. They also stay Ready while the
+      // Cluster only restarts.
       if (WasSettled(input) && !cluster.outage) return;
       return SetReady(decision, input, observed, false, kReasonClusterNotReady,
                       cluster.message.empty()
@@ -517,7 +533,8 @@ void ReportBlocked(TopicDecision& decision, const TopicInput& input, const Obser
                    const std::string& cause) {
   const std::string message =
       fmt::format("Cannot change the replicas of topic {} yet: {}.", input.resource->KafkaName(), cause);
-  // Following the default is briefly blocked whenever a new broker starts, which does not deserve a warning.
+  // Without spec.replicas, the topic follows the cluster's default replication factor. That is briefly
+  // blocked whenever a new broker starts, so warn only if spec.replicas is set.
   if (input.resource->spec.replicas && ReadyReason(*input.status) != kReasonStepBlocked)
     decision.Warn(kReasonStepBlocked, "{}", message);
   SetReady(decision, input, observed, true, kReasonStepBlocked, message);

@@ -14,7 +14,8 @@
 
 namespace dohle::reconcile {
 
-// A cluster must be unreachable for this long before a Ready Topic, or any other Topic, reports it.
+// An unreachable cluster is reported in a Topic's status only after these times. The first applies if the
+// Topic is Ready for its current spec, and the second to all other Topics.
 inline constexpr int64_t kReadyUnreachableGraceMs = 30'000;
 inline constexpr int64_t kUnreachableGraceMs = 3'000;
 

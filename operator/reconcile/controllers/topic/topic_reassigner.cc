@@ -32,7 +32,8 @@ env::Task<Status> TopicReassigner::ObserveReplicas(KafkaClient* kafka,
   const bool has_rate = defaults && ThrottleOf(*defaults) > 0;
   may_be_throttled_ = has_rate || (defaults && may_be_throttled_);
   if (!needed && !may_be_throttled_) co_return OkStatus();
-  // The search for leftover lists needs neither the reassignments nor the sizes, nor the permissions for them.
+  // If the pass only looks for leftover lists of throttled replicas, skip the reassignments and the sizes.
+  // The operator then does not need the permissions to read them.
   std::vector<kafka::client::OngoingReassignment> reassignments;
   kafka::client::LogDirs dirs;
   if (needed || has_rate) {
@@ -63,7 +64,8 @@ env::Task<void> TopicReassigner::Reassign(KafkaClient* kafka, const TopicInputs*
   for (TopicChange* change : changing) {
     if (!step.refusal.empty()) ReportBlocked(change->decision, change->input, observed, step.refusal);
   }
-  // Copies must wait for the throttle. The Topics are polled until it is in place.
+  // New replicas must not be copied before the replication throttle is set. Until then, their moves are left
+  // out, and later passes try again.
   if (inputs->may_copy && !step.copied.empty() && !inputs->may_copy(step.copied))
     step = WithoutCopies(std::move(step));
   if (observed.cluster.external) {

@@ -33,7 +33,8 @@ env::Task<void> RunAndSignal(env::Task<Status> task, std::optional<Status>* resu
 
 KafkaAddress AddressOfCluster(const KafkaCluster& cluster) { return {cluster.bootstrap, cluster.security}; }
 
-// Returns the fields of `cluster` whose change can affect Topics that are settled.
+// Returns the fields of `cluster` that affect Topics without pending work. A change of one of them triggers a
+// full resync.
 auto FieldsThatAffectTopics(const KafkaCluster& cluster) {
   return std::tuple(cluster.state, AddressOfCluster(cluster), cluster.brokers, cluster.ready_brokers,
                     cluster.default_replicas, cluster.outage, cluster.unwritable_topics);
@@ -127,7 +128,8 @@ env::Task<bool> TopicReconciler::Reconcile(const TopicInputs* inputs, bool full_
                                            std::vector<TopicCandidate>* candidates, TopicSnapshot* snapshot) {
   ObservedCluster& observed = snapshot->observed;
   observed.cluster = cluster_;
-  // This comes first, so that a slow API server cannot delay the deletion of a topic that was seen empty.
+  // Query Kubernetes before Kafka. An empty topic is deleted without a grace period, and it could receive
+  // records if a slow API server delayed the deletion after the topic was found to be empty.
   co_await ObserveKubernetes(inputs, candidates, snapshot);
   if (cluster_.state == KafkaCluster::State::kReady) {
     observed.observe_status =
@@ -232,7 +234,8 @@ env::Task<void> TopicReconciler::Act(const TopicInputs* inputs, const TopicSnaps
   }
   const bool creates = CanAct();
   if (creates) co_await ExecuteCreations(kafka, observed, changes);
-  // The settings come first, because they decide whether a growth must keep the order of the keys.
+  // Change the settings before adding partitions, because the settings determine whether the brokers preserve
+  // the order of the keys.
   if (CanAct()) co_await ExecuteConfigChanges(kafka, observed, changes);
   if (CanAct()) co_await ExecuteGrowths(kafka, observed, changes, can_act);
   if (CanAct()) co_await reassigner_.Reassign(kafka, inputs, snapshot, changes);

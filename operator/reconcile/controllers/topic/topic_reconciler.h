@@ -66,8 +66,9 @@ class TopicReconciler {
   env::Task<void> ObserveKubernetes(const TopicInputs* inputs, const std::vector<TopicCandidate>* candidates,
                                     TopicSnapshot* snapshot);
   env::Task<Status> Sweep(const TopicInputs* inputs);
-  // Runs `task`. If it is slow while a deleted Topic is waiting, this closes the Kafka client, which fails the
-  // task's requests. Brokers that hang therefore do not block `kubectl delete`.
+  // Runs `task`. If it takes long while a deleted Topic waits for the removal of its finalizer, this method
+  // closes the Kafka client, which makes the task's requests fail. Unresponsive brokers therefore do not
+  // block `kubectl delete`.
   env::Task<Status> YieldToDeletions(const TopicInputs* inputs, env::Task<Status> task);
   void Decide(const TopicCandidate& candidate, const TopicInputs& inputs, const TopicSnapshot& snapshot,
               TopicChanges& changes);

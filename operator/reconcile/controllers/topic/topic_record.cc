@@ -50,7 +50,8 @@ void TopicRecord::CatchUp(const TopicResource& resource) {
   if (!status_ && !resource.status.topic_id.empty()) topic_id_seen_at_ = clock_->Now();
 }
 
-// An informer can go back in time when it lists again from another API server.
+// An informer can return an older copy of the Topic than before, if it lists again from another API server
+// that lags.
 bool TopicRecord::IsOutdated(const TopicResource& resource) const {
   if (resource.meta.generation < generation_) return true;
   if (deleted_ && !resource.meta.deleting()) return true;

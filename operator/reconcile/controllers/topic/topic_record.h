@@ -25,11 +25,13 @@ class TopicRecord {
   explicit TopicRecord(const env::Clock& clock) : clock_(&clock) {}
 
   // Compares the record with the cached Topic at the start of a pass, and returns true if the pass must
-  // examine the Topic. That is the case if it is due, or if it is settled and `full_resync` is true.
-  // `scaling` is the autoscaler's latest decision. A settled Topic, which has no due time, becomes due when
-  // its generation changes or `scaling` has not been applied yet. Even for a due Topic, the result is false
-  // while the cached copy is outdated, for half a second after an action in Kafka, and once the finalizer of
-  // the deleted Topic has been removed.
+  // examine the Topic. `scaling` is the autoscaler's latest decision.
+  //
+  // A Topic without pending work is called settled, and has no due time. It becomes due when its generation
+  // changes or `scaling` has not been applied yet. The result is true if the Topic is due, or if it is
+  // settled and `full_resync` is true. Regardless of that, the result is false while the cached copy is
+  // outdated, for half a second after an action in Kafka, and once the finalizer of a deleted Topic has been
+  // removed.
   bool Refresh(const TopicResource& resource, const std::optional<TopicScaling>& scaling, bool full_resync);
 
   // Returns the latest status. The next write of the status invalidates the reference.
@@ -39,9 +41,12 @@ class TopicRecord {
   // Returns the part of the planner's input that does not come from Kafka.
   TopicInput InputOf(const TopicResource& resource) const;
 
-  // Returns true if `status` differs from the stored status according to SameStatus(), and so has to be
-  // written. After a failed write, the stored status is the one in `resource`. If `status` matches that one,
-  // the failed write is obsolete. The record then forgets it, and StatusOf() returns the cached status again.
+  // Returns true if `status` must be written, because SameStatus() finds that it differs from the status on
+  // the API server.
+  //
+  // If the previous write failed, the API server still has the status in `resource`. If `status` matches that
+  // one, the failed write is no longer needed. The record then forgets it, and StatusOf() returns the cached
+  // status again.
   bool BeginStatusWrite(const TopicResource& resource, const api::TopicStatus& status);
   // Records an attempt to write `status`. If `failed` is true, the next BeginStatusWrite() decides whether a
   // write is still needed. StatusOf() returns `status` afterwards in either case, so that its events are not
@@ -60,8 +65,8 @@ class TopicRecord {
   // Makes the Topic due after kTopicRetryInterval.
   void RetryLater() { due_at_ = clock_->Now() + kTopicRetryInterval; }
 
-  // Returns true if deleting the Topic leaves its topic in Kafka, and clears that mark, so that the caller
-  // reports it only once.
+  // Returns true if the Kafka topic is retained when the Topic is deleted. The call resets that flag, so that
+  // the caller reports the retention only once.
   bool TakeRetained() { return std::exchange(retained_, false); }
   // Returns true only the first time, so that the events about the deletion are recorded only once.
   bool TakeDeletionReport() { return !std::exchange(deletion_reported_, true); }
@@ -88,7 +93,8 @@ class TopicRecord {
   bool status_write_failed_ = false;
   env::MonotonicTime written_at_;
 
-  // These facts reveal a cached copy that is older than one that was already seen.
+  // These members remember what the reconciler has already seen of the Topic, so that it can detect when the
+  // cache returns an older copy.
   int64_t generation_ = 0;
   std::optional<env::MonotonicTime> topic_id_seen_at_;
   bool deleted_ = false;

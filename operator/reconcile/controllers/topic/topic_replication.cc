@@ -29,8 +29,8 @@ std::string DescribeReplicaProgress(const std::string& topic, ReplicaTarget targ
       static_cast<double>(target.replicas * replication.copy_bytes - replication.stored_bytes);
   if (left_bytes <= 0) return text + " left.";
   text += fmt::format(" and {} left", BytesText(left_bytes));
-  // `min_replicas` keeps its original value until the last partition is done, so anything beyond it was
-  // copied.
+  // `min_replicas` keeps its original value until the last partition has its new replicas. All bytes beyond
+  // that many full copies were therefore copied by this change.
   const auto copied_bytes =
       static_cast<double>(replication.stored_bytes - replication.min_replicas * replication.copy_bytes);
   if (copied_bytes <= 0 || elapsed_ms <= 0) return text + ".";
@@ -38,7 +38,8 @@ std::string DescribeReplicaProgress(const std::string& topic, ReplicaTarget targ
   return fmt::format("{}, about {}.", text, RoughDuration(static_cast<int64_t>(left_ms)));
 }
 
-// Removes the partitions that exceed a minimum, so that the planner does not drop their replicas.
+// Removes the partitions that have more replicas than their target, if that target is only a minimum. The
+// planner would otherwise drop the extra replicas.
 Topology WithoutSurplusPartitions(Topology topology, const StringMap<ReplicaTarget>& wanted) {
   std::erase_if(topology.partitions, [&](const PartitionInfo& partition) {
     const auto target = wanted.find(topology.topics[partition.topic].name);
@@ -49,8 +50,8 @@ Topology WithoutSurplusPartitions(Topology topology, const StringMap<ReplicaTarg
   return topology;
 }
 
-// The balancer aborts if it cannot number the brokers with 16 bits, and an external cluster can report any
-// number of them.
+// The balance planner indexes brokers with 16 bits, and aborts the process if there are too many. An external
+// cluster can report any number of brokers, so check that first.
 bool HasTooManyBrokers(const Topology& topology) {
   constexpr size_t kMaxPlannedBrokers = 30'000;
   std::set<NodeId> ids;

@@ -27,7 +27,8 @@ struct ObservedReplication {
   int32_t brokers = 0;  // The brokers of the cluster that accept new replicas.
   // The extremes of the number of replicas of a partition, not counting those that are still being copied.
   int32_t min_replicas = 0, max_replicas = 0;
-  // For each partition that is neither gaining nor losing replicas, the number that it has.
+  // The number of replicas of each partition, for the partitions whose number is not being changed by a
+  // reassignment.
   std::vector<int32_t> final_replica_counts;
   int32_t partitions = 0;
   // These two sizes omit the bytes that are in the object store.
@@ -63,8 +64,9 @@ struct ReplicationDecision {
   std::optional<ReplicaTarget> change;  // Set if replicas are to be added or dropped now.
 };
 
-// Decides whether the replicas of `topic` must change, and describes the state for the user. A minimum that
-// exceeds the number of brokers is met as far as possible, unless more brokers are arriving.
+// Decides whether the replicas of `topic` must change, and describes the state for the user. If the target is
+// a minimum that exceeds the number of brokers, the topic gets one replica for each broker. While more
+// brokers are about to register, it waits for them instead.
 ReplicationDecision DecideReplication(const std::string& topic, const ReplicationRequest& request,
                                       const ObservedReplication& replication);
 

@@ -14,12 +14,15 @@
 
 namespace dohle::reconcile {
 
-// On Topics: a copy of status.topicId, which survives a restore from a backup that drops the status.
+// This annotation of a Topic holds a copy of status.topicId. Backup tools may drop the status, but they
+// restore annotations.
 inline constexpr std::string_view kTopicIdAnnotation = "dohle.dev/topic-id";
 
 struct TopicResource {
   k8s::ObjectMeta meta;  // Labels, annotations and owner references are omitted.
-  api::TopicSpec spec;   // It includes the protections that the stored spec omits.
+  // The spec, including the protections that stay in effect although the stored spec omits them
+  // (api/protections.h).
+  api::TopicSpec spec;
   api::Protections protections;
   api::TopicStatus status;
   std::string errors;  // The validation errors of the spec, with paths and remedies, or "" if it is valid.

@@ -57,12 +57,14 @@ bool IsRestoreDelayed(const Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsCancelled(status);
 }
 
-// Returns the point for `request` if the namespace of `resource` owned the topic then.
+// Returns the restore point that `request` selects. Fails unless the namespace of `resource` owned the topic
+// at that point.
 env::Task<StatusOr<int64_t>> SelectOwnPoint(KafkaClient* kafka, const TopicResource* resource,
                                             backup::Request request) {
   StatusOr<backup::Response> response = co_await backup::Call(kafka->client, request);
   const Status result = response.status();
-  // An error about stale partitions would reveal the topic, so its owner must be known first.
+  // An error about incomplete partitions would reveal to another tenant that the topic exists. Before
+  // returning it, repeat the request with allow_partial to learn who owned the topic.
   if (!result.ok() && !IsRestoreDelayed(result) && !absl::IsNotFound(result)) {
     request.allow_partial = true;
     response = co_await backup::Call(kafka->client, request);
@@ -78,8 +80,8 @@ env::Task<StatusOr<int64_t>> SelectOwnPoint(KafkaClient* kafka, const TopicResou
   co_return response->plan->point;
 }
 
-// Returns the request that lets the running restore of `candidate` leave out damaged objects, if its spec has
-// allowed that since the start.
+// A user can set spec.restore.allowPartial after a restore has started. In that case, this function returns
+// the request that lets the running restore of `candidate` skip damaged objects.
 std::optional<backup::Request> LaterConsentOf(const TopicCandidate& candidate,
                                               const ObservedCluster& observed) {
   const TopicResource& resource = *candidate.resource;
@@ -164,7 +166,8 @@ env::Task<void> ObserveTopicRestores(KafkaClient* kafka, const std::vector<Topic
     for (const std::string& name : names) snapshot->configs.erase(name);
   }
   for (const TopicCandidate& candidate : *candidates) {
-    // The restore keeps reporting its error until a later pass has succeeded with this request.
+    // The result is ignored. If the request fails, the restore keeps reporting its error, and a later pass
+    // sends the request again.
     if (const std::optional<backup::Request> consent = LaterConsentOf(candidate, snapshot->observed))
       (void)co_await backup::Call(kafka->client, *consent);
   }
@@ -173,10 +176,12 @@ env::Task<void> ObserveTopicRestores(KafkaClient* kafka, const std::vector<Topic
 bool ContradictsRestore(const TopicInput& input, const ObservedCluster& observed) {
   if (!input.resource->spec.restore || input.configs == nullptr) return false;
   const backup::RestoreProgress* restore = RestoreOf(input, observed);
-  // The restore of a Cluster hides the origin, and gives the Topic this annotation.
+  // If the whole Cluster was restored, the topic's origin names that restore instead of the one in
+  // spec.restore. Compare the topic id with the annotation that the Cluster's restore has put on the Topic.
   if (restore != nullptr && restore->origin.with_cluster)
     return input.resource->annotated_id != ToString(input.topic->id);
-  // The credentials of a Topic may have lost the permission to describe restores.
+  // The restore may be missing only because the Topic's credentials have lost the permission to describe it,
+  // so rely on the stored status.
   if (restore == nullptr)
     return !input.status->restore || input.status->topic_id != ToString(input.topic->id);
   const backup::Request request = PlanRequestOf(*input.resource);

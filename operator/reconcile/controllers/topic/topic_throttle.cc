@@ -62,7 +62,8 @@ TopicThrottle PlanTopicThrottle(const Topology& topology, const std::set<std::st
   if (!topology.broker_defaults || (!set_by_operator && throttled.empty())) {
     plan.may_copy = true;
     if (!topology.broker_defaults) return plan;
-    // A list would take effect again as soon as a user sets a rate.
+    // Remove the operator's leftover lists of throttled replicas. They have no effect without a rate, but
+    // would throttle again as soon as a user sets one.
     plan.changes = ThrottleListedReplicas(topology, {}, {});
     plan.throttle_active = !topology.throttled_topics || !plan.changes.changes.empty();
     return plan;

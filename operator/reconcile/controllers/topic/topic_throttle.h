@@ -3,10 +3,10 @@
 // to `*`, and then starts the copies. It removes the throttle in the opposite order. The functions are pure
 // and derive all progress from the observed state, so a restarted operator continues correctly.
 //
-// An external cluster offers no place to record which settings belong to the operator. It therefore marks its
-// throttle by making the follower rate one byte per second higher than the leader rate. Any other rates were
-// set by another tool. They are left unchanged, and the operator then only lists the replicas that it copies
-// (see ThrottleListedReplicas()).
+// An external cluster offers no place to record which settings belong to the operator. The operator therefore
+// marks its throttle by making the follower rate one byte per second higher than the leader rate. If it finds
+// any other rates, another tool has set them. It then leaves the rates unchanged, and only adds its new
+// replicas to the topics' lists of throttled replicas (see ThrottleListedReplicas()).
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// Traffic that is older than this, or than three measurements, is not added to the current rate.
+// If a broker's previous measurement is older than this time and older than three measurement intervals, its
+// traffic since then is not counted, because it would inflate the current rate.
 constexpr int64_t kOldestCountedTrafficMs = 60'000;
 
 }  // namespace
@@ -25,8 +26,9 @@ void TopicThroughput::Add(int64_t now_ms, const std::vector<kafka::lag::TopicBou
   };
   for (auto& [name, topic] : topics_) {
     append(topic.samples, topic.total);
-    // A partition that was not read seems idle, which would lower this rate and raise a later one. The previous
-    // rate therefore stays, but for less than one window, because the partition may be offline.
+    // If a partition's offsets could not be read, it seems idle, which would lower this rate and raise a
+    // later one. Such a measurement is therefore skipped, and the previous rate stays. That lasts for less
+    // than one window, because the partition may really be offline.
     const bool briefly_missed =
         topic.complete_ms < now_ms && now_ms - topic.complete_ms < kThroughputWindowMs;
     if (!briefly_missed || topic.record_samples.size() < 2) append(topic.record_samples, topic.total);
@@ -70,8 +72,8 @@ void TopicThroughput::AddBytes(int64_t now_ms, const ClusterSample& sample) {
     const Broker seen = std::exchange(brokers_[host], {now_ms, broker.page});
     const BrokerPage* previous = seen.page.get();
     const bool same_process = previous != nullptr && previous->IsSameProcess(page);
-    // The counters of a process that started recently began at zero. Those of any other unknown process only
-    // serve as the base for the next measurement.
+    // If the broker's process has started recently, its counters began at zero and count in full. If it is
+    // older but has not been seen before, its counters only serve as the baseline for the next measurement.
     const bool new_process =
         previous_ms_ && page.start_time_ms + BrokerPage::kStartTimeErrorMs >= std::max(oldest_ms, *first_ms_);
     if (!same_process && !new_process) continue;
@@ -84,8 +86,8 @@ void TopicThroughput::AddBytes(int64_t now_ms, const ClusterSample& sample) {
       const double out = CounterIncrease(before.out, counters.bytes.out);
       topic->second.total.bytes_in += in;
       topic->second.total.bytes_out += out;
-      // The measurements that have missed this broker get their part. A window that begins with one of them would
-      // otherwise count bytes from before its start.
+      // If this broker was missing from earlier measurements, spread its bytes over them in proportion to the
+      // time. Otherwise, a window that begins at one of them would include bytes from before its start.
       for (Sample& missed : topic->second.samples) {
         if (missed.time_ms <= since_ms || missed.time_ms >= now_ms) continue;
         const double part =

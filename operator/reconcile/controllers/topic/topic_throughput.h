@@ -1,9 +1,10 @@
 // Computes the throughput of each topic from repeated measurements. The class performs no I/O and is not
 // thread-safe.
 //
-// Each measurement adds the growth of every partition and of every broker's counters to one running total for
-// each topic. A rate is the slope of that total, so it does not depend on the broker that leads a partition.
-// The bytes that a broker handles between its last measurement and its shutdown are not counted.
+// For each topic, the class keeps running totals of records and bytes. Each measurement adds the increase of
+// the partitions' high watermarks and of the brokers' byte counters. The rates are computed from these
+// totals, so they are not disturbed when a partition changes its leader. The bytes that a broker handles
+// between its last measurement and its shutdown are not counted.
 #pragma once
 
 #include <cstdint>
@@ -48,7 +49,8 @@ class TopicThroughput {
     Throughput total;
     std::vector<Sample> samples;
     std::vector<Sample> record_samples;  // Omits the measurements that briefly missed a partition.
-    int64_t complete_ms = 0;             // The time of the last measurement without carried-over bounds.
+    // The time of the last measurement in which the offsets of all partitions could be read.
+    int64_t complete_ms = 0;
   };
   struct Broker {
     int64_t seen_ms = 0;

@@ -23,9 +23,9 @@ class TopicTracker {
   // `inputs.topics` and removes stale copies of deleted Topics from it. The candidates point into `inputs`,
   // and their records stay valid until the next call.
   //
-  // For a full resync, set `slice`. The settled Topics, which have no pending work, are then candidates too.
-  // The slice is a window of that many Topics, which moves through all Topics in rotation. The candidates in
-  // it are marked as `in_slice`.
+  // For a full resync, set `slice` to a number of Topics. The Topics without pending work are then candidates
+  // too. In addition, up to `slice` candidates are marked as `in_slice`, so that their configuration and
+  // measurements are refreshed. Successive resyncs rotate through all Topics.
   std::vector<TopicCandidate> SelectCandidates(TopicInputs& inputs, std::optional<size_t> slice);
   // Moves the slice on by `topics`. Call it after a full resync.
   void AdvanceSlice(size_t topics) { slice_begin_ += topics; }

@@ -16,8 +16,9 @@ class TopicWriter {
   // `api` and `events` must outlive the writer.
   TopicWriter(k8s::Client& api, EventSink& events) : api_(api), events_(events) {}
 
-  // Adds the finalizers that the decisions ask for. Call it before acting in Kafka. A change is abandoned if
-  // its finalizer cannot be added, because a Topic that is deleted now would leave its topic behind.
+  // Adds the finalizers that the decisions ask for. Call it before acting in Kafka. If a finalizer cannot be
+  // added, that Topic's change is abandoned, because deleting a Topic without a finalizer would leave its
+  // Kafka topic behind.
   env::Task<void> AddFinalizers(TopicChanges* changes);
   // Records the events, removes finalizers, and writes the statuses that have changed. Call it after acting
   // in Kafka. Afterwards, `input.status` and `decision.status` of the changes must not be read.
