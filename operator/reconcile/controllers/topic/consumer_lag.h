@@ -9,11 +9,12 @@
 
 namespace dohle::reconcile {
 
-// Returns, for each consumed topic, the lag of the group that is furthest behind in seconds, and then in records. The
-// value is empty if the lag of some partition is unknown, because a partial sum would be misleading.
+// Returns, for each consumed topic, the lag of the group that is furthest behind. Groups are compared by
+// their lag in seconds, and ties by their lag in records. The value is empty if the lag of some partition is
+// unknown, because a partial sum would be misleading.
 //
-// A group with an offset beyond the end of a log takes precedence over all others. Its `records` are the negative
-// distance, as in Apache Kafka's tools.
+// If a group has committed an offset beyond the end of a log, that group is reported instead. Its `records`
+// are then negative, as in Apache Kafka's tools.
 StringMap<std::optional<api::TopicLag>> LargestLags(const kafka::lag::LagSnapshot& snapshot);
 
 }  // namespace dohle::reconcile

@@ -12,7 +12,8 @@
 
 namespace dohle::reconcile {
 
-// Sets ObservedTopic::empty for the topics of deleted candidates that certainly hold no records.
+// For each candidate whose Topic is being deleted, sets ObservedTopic::empty if the Kafka topic certainly
+// holds no records.
 env::Task<void> FindEmptyTopics(KafkaClient* kafka, const std::vector<TopicCandidate>* candidates,
                                 TopicSnapshot* snapshot);
 

@@ -10,7 +10,8 @@ namespace dohle::reconcile {
 namespace {
 
 constexpr const char* kDeletionsLabel = "dohle.dev/topic-deletions";
-// A record that had expired for this long when its ConfigMap was created can only come from a backup.
+// If a grace period ended this long before its ConfigMap was created, the ConfigMap must have been restored
+// from a backup.
 constexpr int64_t kMaxStoreDelayMs = 5 * 60'000;
 
 // The chart's RBAC rules contain this name too.
@@ -74,7 +75,8 @@ env::Task<StatusOr<k8s::Json>> DeletionStore::Patch(k8s::ObjectName name, const 
   StatusOr<k8s::Json> stored =
       co_await client_.MergePatch(k8s::kConfigMaps, name, patch, k8s::Subresource::kNone);
   if (absl::IsNotFound(stored.status())) {
-    // Unlike a plain create request, server-side apply works with a permission for this one name.
+    // Create the ConfigMap with server-side apply. Unlike a create request, that works if RBAC grants access
+    // to this one name only.
     k8s::ApplyOptions options;
     options.field_manager = k8s::kFieldManager;
     stored = co_await client_.Apply(k8s::kConfigMaps, empty, options);
@@ -101,7 +103,8 @@ void DeletionStore::AddRecordsOf(const k8s::Json& config_map) {
     StatusOr<PendingDeletion> deletion =
         DecodePendingDeletion(text.is_string() ? text.get<std::string>() : "");
     if (deletion.ok() && deletion->topic_id() == id && DeletionsMapName(deletion->ns()) == name) {
-      // The deletion may have been cancelled since the backup, or the restore may be meant to undo it.
+      // A record that was restored from a backup gets a new grace period. The deletion may have been
+      // cancelled since the backup was made, or the restore may be meant to undo it.
       if (deletion->delete_after_ms < created_ms - kMaxStoreDelayMs)
         deletion->delete_after_ms = created_ms + int64_t{1000} * api::kDefaultDeletionGraceSeconds;
       records_.emplace(deletion->topic.KafkaName(), std::make_shared<const PendingDeletion>(*deletion));

@@ -2,8 +2,9 @@
 // record is one stored PendingDeletion, not a Kafka record.
 //
 // The records of each namespace are in one ConfigMap in the operator's own namespace, where tenants cannot
-// forge them. A ConfigMap holds at most 1 MiB, so one tenant cannot use up the space of another. The leader is
-// the only writer, and it keeps a copy in memory. A record that is lost or unreadable deletes nothing.
+// forge them. Each namespace has its own ConfigMap, so that one tenant cannot use up the 1 MiB that another
+// needs. Only the elected operator writes the records, and it keeps a copy in memory. If a record is lost or
+// unreadable, its topic is not deleted.
 //
 // The class is not thread-safe and must be used on the executor of its client. Its tasks may overlap.
 #pragma once
@@ -49,8 +50,8 @@ class DeletionStore {
   const std::vector<std::string>& watched() const { return watched_; }
 
   // Returns the pending deletion of the Kafka topic to which `topic` refers, or null. `topic_id` is the id of
-  // that topic. If it is empty because Kafka is unavailable, the deleted Topic must instead have had the
-  // same namespace and the same spec.cluster or spec.bootstrapServers.
+  // that Kafka topic, or empty if Kafka is unavailable. Without an id, a pending deletion matches if its
+  // Topic had the same namespace and the same spec.cluster or spec.bootstrapServers as `topic`.
   PendingDeletionRef Find(const TopicResource& topic, const std::string& topic_id) const;
 
  private:
@@ -64,7 +65,9 @@ class DeletionStore {
   const std::function<void()> on_change_;
   Records records_;
   bool current_ = false;
-  bool busy_ = false;  // Requests take turns, so that an old response never replaces a newer one.
+  // True while a request is in progress. Requests run one at a time, so that an old response never replaces a
+  // newer one.
+  bool busy_ = false;
 };
 
 }  // namespace dohle::reconcile

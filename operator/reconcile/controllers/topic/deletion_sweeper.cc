@@ -78,7 +78,8 @@ env::Task<Status> DeletionSweeper::Confirm(const TopicInputs* inputs, Deletions*
     });
   };
   const std::string own_ns = due->front()->ns();
-  // The Topics of the cluster wait for these lists, so they include no more namespaces than necessary.
+  // The cluster's Topics are not reconciled while these lists run, so list only the namespaces from which a
+  // Topic can reach the Kafka cluster.
   std::vector<std::string> namespaces;
   for (const std::string& ns : store->watched()) {
     if (inputs->reaching.empty() || inputs->reaching.contains(ns)) {
@@ -90,12 +91,14 @@ env::Task<Status> DeletionSweeper::Confirm(const TopicInputs* inputs, Deletions*
   for (const std::string& ns : namespaces) {
     const k8s::ListOptions options{.ns = ns, .selector = inputs->rivals};
     const auto listed = co_await k8s::ListEach(&api_, k8s::kTopics, options, spare);
-    // The Topics of a forbidden namespace manage nothing, just like those of a namespace that is not watched.
+    // If the operator may not list the Topics of a namespace, it does not reconcile them, so they own no
+    // topic.
     if (!ns.empty() && ns != own_ns && absl::IsPermissionDenied(listed.status())) continue;
     DOHLE_CO_RETURN_IF_ERROR(listed.status());
   }
   DOHLE_CO_RETURN_IF_ERROR(unreadable);
-  // An administrator may have removed a record, or a second deletion may have renewed it.
+  // Reload the records. An administrator may have removed one, or the Topic may have been created and deleted
+  // again, which starts a new grace period.
   store->Invalidate();
   DOHLE_CO_RETURN_IF_ERROR(co_await store->Load());
   std::erase_if(*due, [&](const PendingDeletionRef& deletion) {

@@ -1,5 +1,6 @@
-// Ends the pending deletions of one Kafka cluster. It deletes the topics whose grace period is over, and it
-// drops the records of the topics that must stay.
+// Completes the pending deletions of one Kafka cluster. The sweeper deletes each topic whose grace period is
+// over. If a topic must stay, for example because a new Topic manages it, the sweeper only removes the
+// pending deletion.
 //
 // The class is not thread-safe. It must be used on one executor, and its tasks must not overlap.
 #pragma once
@@ -15,10 +16,11 @@
 
 namespace dohle::reconcile {
 
-// The minimum interval between two attempts to delete expired topics. A new sweeper waits this long too, so
-// that local mode can read its manifests first.
+// The minimum interval between two attempts to delete expired topics. A new sweeper also waits this long
+// before its first attempt, so that local mode has time to read manifests that may cancel a deletion.
 inline constexpr absl::Duration kSweepInterval = absl::Seconds(10);
-// If a topic still cannot be deleted this long after its grace period, it is left behind.
+// If a topic still cannot be deleted this long after the end of its grace period, the operator gives up and
+// leaves the topic in Kafka.
 inline constexpr int64_t kMaxOverdueMs = int64_t{7} * 24 * 3600 * 1000;
 
 class DeletionSweeper {
@@ -35,7 +37,8 @@ class DeletionSweeper {
  private:
   using Deletions = std::vector<PendingDeletionRef>;
 
-  // Removes the deletions from `due` that the API server's present state does not confirm.
+  // Reads the Topics and the stored records again, without a cache. Removes each deletion from `due` that has
+  // been cancelled or changed, or whose topic another Topic may refer to.
   env::Task<Status> Confirm(const TopicInputs* inputs, Deletions* due);
   env::Task<std::vector<TopicId>> Delete(KafkaClient* kafka, Deletions due);
   void Leave(const PendingDeletion& deletion, std::string_view cause);

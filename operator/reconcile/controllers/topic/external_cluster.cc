@@ -93,11 +93,13 @@ env::Task<StatusOr<ClientSecurity>> ExternalCluster::ReadSecurity() {
     }
   }
   if (!authentication_) co_return security;
-  // A Topic that is being deleted acts despite an invalid spec, so the validation alone does not suffice.
+  // Validation reports this mistake too. But the operator also connects for an invalid Topic when that Topic
+  // is deleted, so check again before sending the credentials.
   if (authentication_->NeedsTls() && !tls_)
     co_return absl::FailedPreconditionError("This type of spec.authentication requires spec.tls.");
   DOHLE_CO_ASSIGN_OR_RETURN(const k8s::Json secret, co_await ReadSecret(authentication_->secret_name));
-  // One message covers both cases, so that a Topic does not reveal which Secrets exist.
+  // A missing Secret and a missing annotation get the same message, so that a Topic's status does not reveal
+  // which Secrets exist.
   if (!IsMeantForServers(secret, cluster_.bootstrap)) {
     co_return FailedPreconditionError(
         "The Secret {0} does not exist, or does not permit these servers. To permit them, "

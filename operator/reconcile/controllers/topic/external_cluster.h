@@ -18,7 +18,8 @@
 
 namespace dohle::reconcile {
 
-// On Secrets: the comma-separated host:port addresses for which Topics may use the credentials.
+// This annotation of a Secret lists the servers to which the operator may send its credentials. The value is
+// a comma-separated list of host:port addresses.
 inline constexpr std::string_view kBootstrapServersAnnotation = "dohle.dev/bootstrap-servers";
 
 // The namespaces whose Topics may use spec.bootstrapServers. The element "*" stands for all namespaces.

@@ -17,10 +17,11 @@ namespace {
 
 using kafka::lag::GroupType;
 
-// A coordinator refuses offsets until it has learned of the new partitions. All groups share these retries.
+// A group coordinator refuses offsets for the new partitions until its metadata includes them, so the commits
+// are retried. This limit applies to all groups together.
 constexpr int kMaxStartOffsetRetries = 25;
 constexpr absl::Duration kStartOffsetBackoff = absl::Milliseconds(200);
-// These versions name topics by name.
+// These versions of OffsetCommit identify topics by name and not by id.
 constexpr kafka::VersionRange kStartOffsetCommitVersions{7, 9};
 
 }  // namespace

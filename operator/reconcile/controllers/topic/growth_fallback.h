@@ -1,5 +1,7 @@
-// Protects consumer groups during a partition growth with nothing but Kafka's standard protocol. This is the
-// fallback for coordinators that do not support growth announcements.
+// When partitions are added to a topic, a consumer group with auto.offset.reset=latest can skip their first
+// records. This class prevents that by committing the offset 0 for the new partitions, using only Kafka's
+// standard protocol. It is the fallback for group coordinators that do not support Dohle's growth
+// announcements (see partition_growth.h).
 //
 // The protocol accepts offsets only for partitions that exist, and only if the group has no members. Groups
 // with members therefore remain at risk and are reported.
@@ -23,7 +25,8 @@ struct CoordinatorShards {
   std::set<int32_t> selected;
 };
 
-// An object serves one batch of growths. Its tasks must run on the executor of `kafka`, one at a time.
+// Use one object for each batch of topics that grow together. Its tasks must run on the executor of `kafka`,
+// one at a time.
 class GrowthFallback {
  public:
   // `kafka` must outlive this object, and this object must outlive its tasks.

@@ -37,7 +37,8 @@ bool WasGrowthInterrupted(const TopicInput& input) {
 std::optional<PartitionGrowth> PlanGrowth(const TopicInput& input, const TopicDecision& decision) {
   if (input.topic == nullptr) return std::nullopt;
   const int32_t existing = input.topic->partitions;
-  // A decision that does not manage the topic, for example after a conflict, keeps the old count.
+  // If the Topic does not manage its Kafka topic, for example after a conflict, the decision does not update
+  // status.partitions. The difference then does not indicate an interrupted growth.
   const bool interrupted = decision.status.partitions >= existing && WasGrowthInterrupted(input);
   if (!decision.grow && !interrupted) return std::nullopt;
   DOHLE_CHECK(!decision.grow || decision.grow->partitions > existing);

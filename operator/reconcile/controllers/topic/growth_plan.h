@@ -13,7 +13,8 @@
 
 namespace dohle::reconcile {
 
-// The partitions from `first_new` to `wanted - 1` are new to the topic's consumer groups.
+// An increase of a topic's partition count. The partitions from `first_new` to `wanted - 1` are new to the
+// topic's consumer groups.
 struct PartitionGrowth {
   std::string topic;
   TopicId topic_id;

@@ -12,7 +12,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// Neither an annotation nor a change of the groups makes a Topic due, so a blocked growth is polled.
+// A Topic is not reconciled when its annotations or its consumer groups change. While its growth is blocked,
+// it is therefore polled at these intervals.
 constexpr absl::Duration kApprovalPoll = absl::Seconds(5);
 constexpr absl::Duration kUnknownReadersPoll = absl::Seconds(2);
 
@@ -39,7 +40,8 @@ void ReportBlockedGrowth(TopicDecision& decision, const TopicInput& input, const
           kApprovePartitionsAnnotation, resource.spec.MinPartitions()),
       resource.meta.generation};
   const api::Condition* before = api::FindCondition(input.status->conditions, kDegradedCondition);
-  // Unknown readers deserve no warning, because a rebalance or an election normally ends within seconds.
+  // Warn only about a certain obstacle. The readers are also unknown during a group rebalance or a leader
+  // election, which normally ends within seconds.
   if (obstacle.certain && (before == nullptr || before->message != blocked.message))
     decision.Warn("GrowthNeedsApproval", "{}", blocked.message);
   api::SetCondition(decision.status.conditions, std::move(blocked), observed.now_ms);
@@ -103,7 +105,8 @@ void ReportRefusedGrowth(TopicDecision& decision, const TopicInput& input, const
   }
   if (!is_known) decision.Warn(cause, "{}", message);
   if (status.partitions >= spec.MinPartitions()) return;
-  // While the replicas differ from the spec, the next pass depends on the reason of the Ready condition.
+  // While the replicas differ from the spec, the Ready condition keeps its reason, because the next pass
+  // reads that reason to continue the change of the replicas.
   const std::string_view ready = ReadyReason(status);
   if (ready != kReasonMovingReplicas && ready != kReasonStepBlocked && ready != kReasonExtraReplicas) {
     status.conditions = input.status->conditions;  // This keeps the times of their transitions.

@@ -1,7 +1,10 @@
-// Decides how far a topic may grow if that could harm a client (lib/kafka/client/topic_readers.h). Every growth by the
-// operator passes this review, and only kApprovePartitionsAnnotation overrules an obstacle. The annotation must equal
-// spec.partitions, and lets the autoscaler grow the topic up to its number. The brokers themselves refuse a growth that
-// cannot keep the order of the keys, and nothing overrules them. All functions are pure.
+// Adding partitions can harm some clients of a topic (lib/kafka/client/topic_readers.h). Such a client is
+// called an obstacle. These functions decide how many partitions the operator may add, and every increase
+// goes through them. All functions are pure.
+//
+// Only kApprovePartitionsAnnotation overrules an obstacle. To approve a manual increase, its value must equal
+// spec.partitions. It also lets the autoscaler grow the topic up to that value. If the brokers refuse an
+// increase because they cannot preserve the order of the keys, the annotation does not help.
 #pragma once
 
 #include <cstdint>
@@ -17,13 +20,15 @@ namespace dohle::reconcile {
 bool NeedsReaders(const TopicResource& resource, const ObservedTopic& topic,
                   const std::optional<TopicScaling>& scaling);
 
-// Returns one obstacle that names all clients, because one approval overrules both arguments.
+// Merges two obstacles into one. If both are certain, the result names both causes, because the user's one
+// approval will overrule both.
 std::optional<kafka::GrowthObstacle> CombineObstacles(std::optional<kafka::GrowthObstacle> first,
                                                       std::optional<kafka::GrowthObstacle> second);
 
 struct ReviewedGrowth {
   int32_t partitions = 0;  // The number that the topic should have. It is never below the current one.
-  std::optional<TopicScaling> scaling;  // TopicInput::scaling, or the refusal of its request.
+  // A copy of TopicInput::scaling. If the autoscaler's request was refused, it holds the refusal instead.
+  std::optional<TopicScaling> scaling;
 };
 
 // Reviews the growth of `input.topic`, which must exist. Sets or removes kDegradedCondition in `decision`,
@@ -31,8 +36,9 @@ struct ReviewedGrowth {
 ReviewedGrowth ReviewGrowth(TopicDecision& decision, const TopicInput& input,
                             const ObservedCluster& observed);
 
-// Withdraws `decision.grow`, which the brokers have refused with `refusal` to keep the order of the keys. Reports their
-// reason in the condition or in the status of autoscaling, and makes the Topic try again.
+// Call this function when the brokers have refused `decision.grow` with the error `refusal`, because they
+// could not preserve the order of the keys. It removes the growth from `decision`, reports the error in the
+// conditions or in status.autoscaling, and schedules a retry.
 void ReportRefusedGrowth(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
                          const Status& refusal);
 

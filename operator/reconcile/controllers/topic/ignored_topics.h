@@ -1,7 +1,9 @@
-// Remembers to which Kafka topics the Topics refer that the cache lacks, so that they protect only those topics.
+// If a namespace exceeds its limits, the operator ignores some of its Topics and leaves them out of the
+// cache. Such a Topic may still own a Kafka topic, which no other Topic may then adopt or delete. This class
+// remembers the names of those Kafka topics, so that all other topics are unaffected.
 //
-// The class keeps hashes, which take little memory. A wrong answer is always true, which only postpones an action. It
-// does no I/O and is not thread-safe.
+// The class stores only hashes, to save memory. A collision can make a query return true wrongly, which only
+// postpones an action. The class does no I/O and is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -18,14 +20,15 @@ class IgnoredTopics {
   // A namespace with this many ignored Topics counts as referring to every topic.
   static constexpr size_t kMaxTopics = 100'000;
 
-  // Records a Topic, which may be a placeholder (k8s/object_filter.h).
+  // Records an ignored Topic. `topic` may be the placeholder of an oversized object (k8s/object_filter.h).
   void Add(const k8s::Json& topic);
-  // Records the end of a list of `ns`, and forgets the Topics that were not added since the previous one.
+  // Call this method when the informer has finished listing the namespace `ns`. It forgets the Topics that
+  // were not added again since the previous list.
   void OnListed(const std::string& ns);
 
   // Returns true if an ignored Topic in `ns` may refer to a topic `name` in any Kafka cluster.
   bool MayName(const std::string& ns, const std::string& name) const;
-  // Returns true if the status of such a Topic may also show that it has reached the cluster `cluster_id`.
+  // Like MayName(), but the ignored Topic must also have `cluster_id` in its status.
   bool MayOwn(const std::string& ns, const std::string& name, const std::string& cluster_id) const;
 
  private:

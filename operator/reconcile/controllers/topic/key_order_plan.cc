@@ -42,7 +42,7 @@ void ChoosePartitioner(TopicDecision& decision, const TopicInput& input,
     chosen = declared;
     return;
   }
-  // The setting outlives a status that was lost.
+  // If the Topic's status was lost, recover the partitioner from the configuration of the Kafka topic.
   const auto stored = kafka::ParsePartitioner(ObservedSetting(input, kafka::kPartitionerProperty));
   if (!chosen && stored) chosen = static_cast<api::KeyPartitioner>(*stored);
   // The brokers refuse another partitioner after a growth.
@@ -99,7 +99,7 @@ void ReportMeasuredKeyOrder(TopicDecision& decision, const TopicInput& input,
   }
 }
 
-// Returns the phase while no switch is in progress.
+// Returns the phase for a topic whose keys are not being moved to new partitions at present.
 KeyOrderPhase PhaseAtRest(const api::KeyOrderStatus& order, const KeyOrderMeasurement* measured) {
   if (measured == nullptr) return IsBeforeSwitchEnd(order.phase) ? KeyOrderPhase::kDraining : order.phase;
   if (!order.waiting.empty()) return KeyOrderPhase::kDraining;
@@ -141,7 +141,8 @@ void ReportKeyOrder(TopicDecision& decision, const TopicInput& input) {
   if (!order) order.emplace();
   const KeyOrderPhase before = order->phase;
   const int32_t partitions = input.topic->partitions;
-  // The brokers may have been asked at different steps of a growth.
+  // The measurement and the topic's description may come from before and after an increase of the partitions.
+  // Use the measurement only if both show the same partition count.
   const bool is_current = input.key_order && input.key_order->partitions == partitions;
   const KeyOrderMeasurement* measured = is_current ? &*input.key_order : nullptr;
   ChoosePartitioner(decision, input, measured);

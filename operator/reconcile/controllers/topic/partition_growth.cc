@@ -49,7 +49,8 @@ class GrowthAnnouncer {
   int retries_ = 0;
 };
 
-// Brokers that do not support announcements reject them, or do not let the operator commit offsets at all.
+// Returns true if `status` shows that announcements cannot be used. A broker that does not support them
+// rejects the request, or the operator may lack the permission to commit offsets.
 bool MeansNoAnnouncementSupport(const Status& status) {
   return kafka::client::KafkaError(status) == kafka::ErrorCode::kUnknownTopicOrPartition ||
          absl::IsPermissionDenied(status) || absl::IsUnimplemented(status);
@@ -99,8 +100,9 @@ env::Task<StatusOr<int32_t>> GrowthAnnouncer::CountShards() {
     Route any_broker = Route::Any();
     const StatusOr<bool> supported = co_await Send(std::move(any_broker), any_group[0]);
     if (supported.ok() && !*supported) co_return 0;
-    // The first group could arrive during the growth, so the announcement needs a place. Looking for a
-    // coordinator creates the topic. If the brokers cannot create it, no group can use it either.
+    // __consumer_offsets does not exist yet, but the first group could appear while the partitions are added.
+    // The announcement therefore still needs a coordinator. A FindCoordinator request makes the brokers
+    // create the topic. If they cannot create it, no group can exist either.
     co_await kafka_.client.FindCoordinators(any_group);
     if (!co_await BackOff()) co_return 0;
   }
@@ -188,7 +190,8 @@ env::Task<std::vector<GrowthOutcome>> GrowTopics(KafkaClient* kafka, std::vector
     }
     co_return outcomes;
   }
-  // The groups are listed before the growth, so that groups that arrive later keep their own reset policy.
+  // List the groups before adding the partitions. A group that is created later gets no offsets, and follows
+  // its own auto.offset.reset.
   GrowthFallback fallback(*kafka);
   if (!unsupported->selected.empty()) co_await fallback.FindConsumers(*unsupported);
   const Status acting =

@@ -1,9 +1,9 @@
 // Adds partitions to topics so that existing consumer groups start at the beginning of the new partitions.
 //
-// The growth is first announced to every shard of the group coordinator (lib/kafka/growth_announcement.h),
-// and the partitions are added only after all shards have responded. Groups whose coordinator does not
-// support announcements get their offsets afterwards, as far as the standard protocol allows
-// (growth_fallback.h). docs/architecture.md explains the design.
+// Before it adds partitions, the operator announces them to the group coordinator of every partition of
+// __consumer_offsets, and waits for all responses (lib/kafka/growth_announcement.h). If a coordinator does
+// not support announcements, the operator commits offsets for its groups afterwards, as far as the standard
+// protocol allows (growth_fallback.h). docs/architecture.md explains the design.
 #pragma once
 
 #include <functional>

@@ -45,7 +45,8 @@ bool MayHaveReturned(const TopicResource& topic, const PendingDeletion& deletion
   if (!topic.status.topic_id.empty()) return topic.status.topic_id == deletion.topic_id();
   if (!MayCancel(topic, deleted)) return false;
   if (!topic.status.cluster_id.empty()) return topic.status.cluster_id == deleted.status.cluster_id;
-  // The Kafka cluster of the Topic is unknown. In the same namespace, even a mistyped address counts.
+  // It is not known yet which Kafka cluster `topic` refers to. If it is in the namespace of the deleted
+  // Topic, assume that it is meant to cancel the deletion, even if its address is mistyped.
   if (topic.meta.name.ns == deletion.ns()) return true;
   return !deleted.spec.cluster && ReadyReason(topic.status) != kReasonClusterNotFound;
 }

@@ -12,8 +12,9 @@
 namespace dohle::reconcile {
 
 struct PendingDeletion {
-  // The identity, the address and the ids of the deleted Topic. The topic is deleted only through that
-  // address and with those credentials, so the record has no more power than the Topic had.
+  // The parts of the deleted Topic that are still needed: its name, its cluster, its credentials and its ids.
+  // The operator deletes the Kafka topic only through that address and with those credentials, so it cannot
+  // delete anything that the Topic could not have deleted.
   TopicResource topic;
   int64_t delete_after_ms = 0;  // The Unix time at which the grace period ends.
 
@@ -27,8 +28,9 @@ using PendingDeletionRef = std::shared_ptr<const PendingDeletion>;
 std::string EncodePendingDeletion(const PendingDeletion& deletion);
 StatusOr<PendingDeletion> DecodePendingDeletion(std::string_view text);
 
-// Returns true if `topic`, which refers to the Kafka topic of `deleted`, may take that topic back. That is
-// the right of the deleted Topic's namespace and of the Cluster's own namespace, but not of other tenants.
+// Returns true if `topic` may cancel the pending deletion of `deleted` and take over its Kafka topic. Both
+// must refer to the same Kafka topic. Topics in the namespace of `deleted` or of the Cluster may do so, but
+// those of other tenants may not.
 bool MayCancel(const TopicResource& topic, const TopicResource& deleted);
 
 // Returns true if `topic` has cancelled `deletion` or may still do so, for example because it has not been

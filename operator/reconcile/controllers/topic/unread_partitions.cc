@@ -12,8 +12,8 @@ namespace {
 
 using ConnectionsByPartition = std::map<int32_t, int64_t>;
 
-// Returns the lowest partition, which is at least `first_new`, from which on all partitions have fewer connections than
-// each earlier one. Returns nothing if there is none.
+// Returns the lowest partition P >= `first_new` such that P and all later partitions have fewer connections
+// than every partition before P. Returns nothing if there is no such partition.
 std::optional<int32_t> FirstUnread(const ConnectionsByPartition& connections, int32_t first_new,
                                    int32_t partitions) {
   if (first_new <= 0 || std::ssize(connections) < first_new) return std::nullopt;
@@ -47,8 +47,8 @@ std::string FindUnreadPartitions(const ClusterSample& sample, const std::string&
         by_client[client][partition] += count;
       }
     }
-    // A group that waits to keep the order of the keys starts to read the new partitions only afterwards. The status
-    // already names it.
+    // With spec.preserveKeyOrder, the brokers withhold the new partitions from a group until it has caught up
+    // on the old ones. That is no fault of the consumer, and status.keyOrder already names the group.
     const auto order = broker.page->key_orders.find(topic);
     if (order != broker.page->key_orders.end() && !order->second.withheld.empty()) return "";
   }
@@ -71,7 +71,8 @@ std::string FindUnreadPartitions(const ClusterSample& sample, const std::string&
 
 std::optional<std::string> UnreadPartitions::Check(const ClusterSample& sample, const std::string& topic,
                                                    int32_t partitions) {
-  // This also forgets the topics that have been deleted.
+  // An entry that has not been seen for this long is dropped. That also removes the entries of deleted
+  // topics.
   constexpr absl::Duration kMaxGap = absl::Hours(1);
   std::string message = FindUnreadPartitions(sample, topic, partitions);
   if (message.empty()) {

@@ -1,5 +1,6 @@
-// Finds the readers that still fetch only the partitions which a topic had before it grew. Such a reader has listed the
-// partitions only once, like Bytewax and `kcat -C`, and misses a part of all new records without having any lag.
+// Finds consumers that still fetch only the partitions that a topic had before it grew. Some clients, such as
+// Bytewax and `kcat -C`, list the partitions only once. They miss all records in the new partitions, although
+// they show no lag.
 //
 // The class does no I/O and is not thread-safe.
 #pragma once
@@ -14,11 +15,13 @@ namespace dohle::reconcile {
 
 class UnreadPartitions {
  public:
-  // A finding must last this long, because the brokers count both owners of a partition for a while after a rebalance.
+  // Such a consumer is reported only after it has been seen for this long. After a group rebalance, the
+  // brokers count both the old and the new consumer of a partition for a while, which can look the same.
   static constexpr absl::Duration kConfirmation = absl::Seconds(20);
 
-  // Returns the message for the Topic, or an empty string if no reader is left behind or if a broker does not know that
-  // the topic has grown. Returns nullopt while that is undecided. `sample` must be complete.
+  // Returns the message for the Topic's status if some consumer has been missing the new partitions for
+  // kConfirmation, and nullopt if it has not been that long yet. Returns "" if there is no such consumer, or
+  // if some broker does not know that the topic has grown. `sample` must be complete.
   std::optional<std::string> Check(const ClusterSample& sample, const std::string& topic, int32_t partitions);
 
  private:

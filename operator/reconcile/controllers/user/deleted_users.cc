@@ -7,14 +7,16 @@
 namespace dohle::reconcile {
 
 void DeletedUsers::Add(Entry entry) {
-  // Users can be deleted faster than their Secrets. The registry still reveals those that are dropped here.
+  // Limit the memory if Users are deleted faster than their Secrets. A User that is dropped here is found
+  // again later through its record in the brokers' user registry.
   constexpr size_t kMaxEntries = 20'000;
   if (unexplained_.size() + deliberate_.size() + causes_.size() >= kMaxEntries) return;
   if (!causes_.contains(entry.uid)) unexplained_.emplace(entry.uid, entry);
 }
 
 env::Task<Status> DeletedUsers::FindCauses() {
-  // The response does not apply to a User that disappears during the request.
+  // Work on a copy, because the result of the request does not apply to a User that disappears while the
+  // request is in progress.
   const std::map<std::string, Entry> entries = unexplained_;
   if (entries.empty()) co_return OkStatus();
   const StatusOr<bool> torn_down = co_await IsTornDown(&api_, k8s::kUsers, entries.begin()->second.secret.ns);

@@ -26,12 +26,14 @@ class DeletedUsers {
 
   // Records that a User has disappeared. It may be called while a task is in progress.
   void Add(Entry entry);
-  // Determines the cause for the Users that were added. After an error, their cause stays unknown.
+  // Finds out whether the Users passed to Add() were deleted on purpose, or together with their namespace or
+  // CRD. After an error, the causes stay unknown.
   env::Task<Status> FindCauses();
   // Returns the known causes by the uid of the User, until ForgetCauses() is called.
   const std::map<std::string, UserDeletion>& causes() const { return causes_; }
   void ForgetCauses() { causes_.clear(); }
-  // Deletes a limited number of Secrets. It keeps those that one of `users` has been restored with.
+  // Deletes a limited number of the Secrets whose Users were deleted on purpose. A Secret is kept if one of
+  // `users` has since been restored with the same credentials.
   env::Task<Status> DeleteSecrets(const std::vector<UserRef>* users);
   // Returns true if no work is left.
   bool done() const { return unexplained_.empty() && deliberate_.empty(); }

@@ -60,7 +60,8 @@ env::Task<void> ApplyAclChanges(SecurityAdmin* admin, std::vector<PrincipalChang
   for (PrincipalChange& change : *changes) {
     if (change.failure.ok()) registered.push_back(&change);
   }
-  // New denials come first, so that no new permission is ever in effect without them.
+  // Create the DENY ACLs before the ALLOW ACLs, so that a new permission is never in effect without its
+  // restrictions.
   PrincipalBatch<kafka::Acl> creations(admin, &SecurityAdmin::CreateAcls, can_act);
   for (const bool allowing : {false, true}) {
     for (PrincipalChange* change : registered) {
@@ -70,7 +71,8 @@ env::Task<void> ApplyAclChanges(SecurityAdmin* admin, std::vector<PrincipalChang
     }
     co_await creations.Send();
   }
-  // Removing a permission is always safe. A denial is removed last, and only if all else has succeeded.
+  // Removing an ALLOW ACL is always safe, even after a failure. A DENY ACL is removed last, and only if all
+  // other changes of its principal have succeeded.
   PrincipalBatch<kafka::Acl> deletions(admin, &SecurityAdmin::DeleteAcls, can_act);
   for (const bool allowing : {true, false}) {
     for (PrincipalChange* change : registered) {
@@ -114,7 +116,8 @@ env::Task<Status> ObserveAccess(SecurityAdmin* admin, UserSnapshot* snapshot) {
 
 env::Task<void> ApplyPrincipalChanges(SecurityAdmin* admin, std::vector<PrincipalChange>* changes,
                                       std::function<bool()> can_act) {
-  // The record comes first, so that the next operator finds everything that this one has granted.
+  // Write the record in the user registry first. If the operator crashes afterwards, its successor knows that
+  // it must manage everything that was granted to the principal.
   PrincipalBatch<UserRecordChange> records(admin, &SecurityAdmin::AlterUserRecords, can_act);
   for (PrincipalChange& change : *changes) {
     DOHLE_CHECK(change.user != nullptr || change.create_acls.empty());

@@ -12,8 +12,9 @@
 
 namespace dohle::reconcile {
 
-// Kafka never reveals a stored password. This number differs from the default of Kafka's tools, so the operator
-// notices when one of them has replaced a User's credential.
+// Kafka never reveals a stored password, but it does report the number of SCRAM iterations. The operator uses
+// a number that differs from the default of Kafka's tools, so it notices when one of them has replaced a
+// User's password.
 inline constexpr int32_t kUserScramIterations = kafka::kMinScramIterations + 1;
 
 // Returns true for an error that a retry will probably resolve, and that therefore belongs in no status.
@@ -34,8 +35,8 @@ struct NewPassword {
   std::string password;
   std::string version;  // The value for UserRecord::password_version.
 };
-// Stores the SCRAM credentials, which it derives on `pool`, and then their versions. It reports errors like
-// ApplyPrincipalChanges().
+// Derives the SCRAM credentials from `passwords` on `pool`, and stores them in Kafka. It then records each
+// password's version in the user registry. Errors are reported as in ApplyPrincipalChanges().
 env::Task<void> StorePasswords(kafka::client::SecurityAdmin* admin, env::BlockingPool* pool,
                                std::vector<NewPassword> passwords, std::function<bool()> can_act);
 

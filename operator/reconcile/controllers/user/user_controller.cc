@@ -74,7 +74,8 @@ void UserController::ClusterChanged(const k8s::ObjectName& cluster) {
   const auto found = reconcilers_.find(cluster);
   if (found == reconcilers_.end() || !found->second->idle()) return Wake(cluster, kClusterChangeDelay);
   const UserCluster located = UserClusterOf(locate_(cluster));
-  // A Cluster without a status may come with the data and the principals of a predecessor.
+  // Drop the idle reconciler if the Cluster no longer exists or has no cluster id yet. A new Cluster may
+  // start on the volumes of an earlier one, whose principals a new reconciler must then examine.
   if (!located.meta || located.cluster_id.empty()) reconcilers_.erase(found);
 }
 

@@ -29,8 +29,9 @@ class UserController : public ResourceController {
   void ClusterChanged(const k8s::ObjectName& cluster) override;
   void Collect(runtime::MetricSink& sink) const override;
 
-  // Returns the number of Users whose certificates have not been checked against the credentials with
-  // `revision`, or nothing until all Users have been listed. It implements CredentialStore::OutdatedUsers.
+  // Returns the number of Users of `cluster` whose certificates have not been checked yet against the given
+  // revision of the Cluster's certificate authorities. Returns nothing until all Users have been listed. This
+  // method implements CredentialStore::OutdatedUsers.
   std::optional<int64_t> CountOutdated(const k8s::ObjectName& cluster, const std::string& revision) const;
   // Returns the names of the Users of `cluster` that the brokers refuse until they are restored.
   std::vector<std::string> Suspended(const k8s::ObjectName& cluster) const;

@@ -14,7 +14,8 @@ namespace {
 
 using kafka::UserRecord;
 
-// Replaces UserRecord::cluster_uid once it is known that the User disappeared as a side effect.
+// This value replaces UserRecord::cluster_uid once it is known that the User disappeared together with its
+// namespace or its CRD.
 constexpr std::string_view kTornDown = "none";
 
 UserRecord::Login LoginOf(const UserResource& user) {
@@ -30,13 +31,15 @@ const T& EntryOrEmpty(const std::map<std::string, T>& entries, const std::string
   return found == entries.end() ? kEmpty : found->second;
 }
 
-// A mistake in a spec must not cut off a running application, so an invalid User keeps what it has.
+// Returns true if `user` still wants the principal of `record`. An invalid User always keeps its principal,
+// because a mistake in a spec must not cut off a running application.
 bool KeepsPrincipal(const UserResource& user, const std::string& username, const UserRecord& record) {
   return !user.errors.empty() || (user.Username() == username && LoginOf(user) == record.login);
 }
 
-// Returns the record that remains of a revoked principal. The operator cannot invalidate credentials that it
-// has not issued, so the brokers must keep refusing those.
+// Returns the record that stays in the registry after a revocation, or nothing if the record can be deleted.
+// The operator cannot invalidate credentials that it has not issued, such as external certificates, so the
+// brokers need a record to keep refusing those.
 std::optional<UserRecord> RecordAfterRevocation(UserRecord record) {
   DOHLE_CHECK(record.state == UserRecord::State::kRevoking);
   const bool issued =
@@ -67,7 +70,8 @@ PrincipalChange PlanRevocation(const std::string& username, const UserRecord& re
   const auto must_stay = [&](const kafka::Acl& acl) {
     return acl.permission != kafka::AclPermission::kAllow && age_ms >= 0 && age_ms < kDenialGraceMs;
   };
-  // A later pass confirms that nothing is left, because the snapshot may not show the latest ACLs either.
+  // Do not complete the revocation in the pass that starts it. The snapshot may not show the latest ACLs, so
+  // a later pass must confirm that none is left.
   if (std::erase_if(change.delete_acls, must_stay) == 0 && !change.write_record)
     change.last_record = {username, RecordAfterRevocation(change.record)};
   return change;
@@ -77,7 +81,8 @@ PrincipalChange PlanRevocation(const std::string& username, const UserRecord& re
 UserRecord NewRecord(const UserResource& user, const UserRecord* previous, const UserOrigins& origins) {
   DOHLE_CHECK(previous == nullptr || previous->state == UserRecord::State::kRevoked);
   UserRecord record{.login = LoginOf(user), .owner = user.meta.uid, .generation = user.meta.generation};
-  // A Kafka cluster that never had these credentials cannot have revoked them, so it accepts them.
+  // If the User's credentials come from another Kafka cluster, as after a restore, keep them. This cluster
+  // never had them, so it cannot have revoked them.
   if (previous == nullptr && !user.mark.owner.empty() && user.mark.cluster_id != origins.cluster_id) {
     record.owner = user.mark.owner;
     record.generation = user.mark.generation;
@@ -104,7 +109,8 @@ PrincipalChange PlanOwner(const UserRef& user, const UserRecord* stored, const U
   change.record.cluster_uid = origins.cluster_uid;
   change.record.secret = user->needs_secret() ? user->SecretName().name : "";
   change.write_record = is_new || change.record != *stored;
-  // A password for the other mechanism would be a second key to the User's permissions.
+  // The operator manages only the SCRAM-SHA-512 password. Delete a SCRAM-SHA-256 password, which would be a
+  // second way to log in with the User's permissions.
   if (change.record.login == UserRecord::Login::kScram &&
       EntryOrEmpty(snapshot.scram, change.username).contains(kafka::ScramMechanism::kSha256)) {
     change.delete_scram = {kafka::ScramMechanism::kSha256};
@@ -150,8 +156,8 @@ Fate FateOf(const std::string& username, const UserRecord& record, const UserRef
   return Fate::kSuspend;
 }
 
-// Plans the revocations and suspensions. Returns the name of the User that holds each principal that is not
-// free. The name is empty if no User can get the principal in this pass.
+// Plans the revocations and suspensions. Returns the user names that are already taken, each with the name of
+// the User that holds it. That name is empty if no User can get the principal in this pass.
 std::map<std::string, std::string> PlanRecords(const std::map<std::string, UserRef>& by_name,
                                                const UserSnapshot& snapshot, const UserOrigins& origins,
                                                int64_t now_ms, UserPlan* plan) {

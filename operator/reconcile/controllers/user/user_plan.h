@@ -1,13 +1,15 @@
 // Assigns the principals to Users, and plans the changes in Kafka. The functions are pure.
 //
-// The user registry (lib/kafka/user_registry.h) is the only source of ownership. A principal gets a record
-// before anything else of it changes, and it keeps the record until everything of it has been removed. The
-// operator therefore never touches a principal that no User has declared. It also notices a User that was
-// deleted while no operator was running, so Users need no finalizer.
+// The user registry in the cluster's metadata (lib/kafka/user_registry.h) has a record for each principal
+// that the operator manages. The operator writes that record before it changes the principal's credentials,
+// ACLs or quotas, and keeps it until all of those are removed. It therefore never touches a principal that no
+// User has declared. The records also reveal a User that was deleted while no operator was running, so Users
+// need no finalizer.
 //
-// A missing User is revoked only if it was deleted on purpose. If it disappeared with its Cluster, its
-// namespace or its CRD, it may be restored, so its principal is only suspended. A User of the same name takes
-// over the credentials if it or its Secret has their CredentialMark, and otherwise it gets new ones.
+// If a User was deleted on purpose, its principal is revoked. If it disappeared with its Cluster, its
+// namespace or its CRD, it may still be restored, so its principal is only suspended. A later User of the
+// same name takes over the old credentials if that User or its Secret has their CredentialMark. Otherwise it
+// gets new credentials.
 #pragma once
 
 #include <cstdint>
@@ -21,8 +23,8 @@
 
 namespace dohle::reconcile {
 
-// The ACLs that deny something outlive a revocation by this time. Otherwise a session that the brokers have not
-// closed yet could briefly use the permissions of `User:*`.
+// After a principal is revoked, its DENY ACLs stay for this long. A connection that the brokers have not
+// closed yet could otherwise briefly use the permissions that are granted to `User:*`.
 inline constexpr int64_t kDenialGraceMs = 3000;
 
 // The security state of one Kafka cluster. All maps are keyed by user name.
@@ -70,15 +72,16 @@ struct PrincipalChange {
 };
 
 struct UserPlan {
-  // The planner needs more UserOrigins for these missing Users, and for the Secrets of these present Users.
-  // It suspends their principals until it has them.
+  // These lists name the facts that are missing from UserOrigins. `unexplained` has the records of Users that
+  // have disappeared for an unknown cause. `unidentified` has the existing Users whose Secrets must be read.
+  // Their principals stay suspended until the caller supplies those facts.
   std::vector<kafka::UserRecord> unexplained;
   std::vector<UserRef> unidentified;
   std::vector<PrincipalChange> suspensions;
   std::vector<PrincipalChange> revocations;
   std::vector<PrincipalChange> owners;  // Has an entry for each owner, even if nothing changes.
-  // The Users that are invalid, or whose principal belongs to another User. A User is in neither list if it is
-  // being deleted, or if it waits for a revocation of its principal.
+  // The Users that are invalid, or whose principal belongs to another User. A User is neither here nor in
+  // `owners` if it is being deleted, or if it waits for a revocation of its principal.
   std::vector<std::pair<UserRef, UserProblem>> refused;
 };
 

@@ -31,8 +31,9 @@ UserProblem OutageProblem(const UserCluster& cluster) {
   return {kReasonClusterNotReady, cluster.outage, /*unknown=*/true};
 }
 
-// Without internal TLS, nothing proves who listens at a Pod's address. If that address has passed to another
-// Cluster, a pass would revoke all Users of that Cluster and give this Cluster's Users access to it.
+// Without internal TLS, nothing proves which broker listens at a Pod's IP address, so this function compares
+// the cluster id. If the address had passed to another Cluster, a pass would revoke all Users of that Cluster
+// and give this Cluster's Users access to it.
 env::Task<Status> CheckUserClusterId(kafka::client::ClusterClient* client, std::string expected) {
   DOHLE_CO_ASSIGN_OR_RETURN(const kafka::client::ClusterView view, co_await client->RefreshView());
   if (view.cluster_id == expected) co_return OkStatus();
@@ -66,7 +67,8 @@ void UserReconciler::OnDeleted(const UserResource& user) {
 
 env::Task<runtime::Reconciled> UserReconciler::RunOnce(UserCluster cluster, std::vector<UserRef> users) {
   Status failure = co_await deleted_.FindCauses();
-  // An ignored User may have been restored with the Secret of a deleted one.
+  // While Users are missing from the cache, delete no Secrets. One of those Users may have been restored and
+  // may use the Secret of a deleted User.
   const bool keep_secrets = cluster.lacks_users;
   runtime::Reconciled result = co_await ObserveAndConverge(std::move(cluster), users);
   if (!keep_secrets) failure.Update(co_await deleted_.DeleteSecrets(&users));
@@ -112,8 +114,8 @@ env::Task<runtime::Reconciled> UserReconciler::ObserveAndConverge(UserCluster cl
   idle_ = users.empty() && (observed.ok() || absl::IsUnimplemented(observed)) &&
           std::ranges::all_of(snapshot.records, is_revoked);
   if (idle_) {
-    // A lagging broker may not show the record of a User that was deleted right after its creation. Nothing else
-    // would start another pass, so that User would keep its access.
+    // If the last User was deleted right after its creation, a lagging broker may not show its record yet.
+    // Check once more later. Nothing else would start another pass, so that User would keep its access.
     const bool may_be_outdated = !owner_uids_.empty();
     owner_uids_.clear();
     pending_revocations_ = 0;
@@ -128,7 +130,8 @@ env::Task<runtime::Reconciled> UserReconciler::ObserveAndConverge(UserCluster cl
                          fmt::format("Cannot read the users of the Cluster: {}", Message(observed)),
                          /*unknown=*/lasts && IsTransientKafkaFailure(observed)};
   DOHLE_CO_RETURN_IF_ERROR(co_await ReportOutage(&cluster, &users, std::move(problem)));
-  // Most Clusters have no Users, and their own reconciler reports an outage.
+  // Do not treat the outage as an error if there is nothing to do. Most Clusters have no Users, and the
+  // Cluster's own status already reports the outage.
   if (users.empty() && pending_revocations_ == 0) co_return absl::Milliseconds(kUserPollIntervalMs);
   co_return observed;
 }
@@ -197,7 +200,8 @@ env::Task<runtime::Reconciled> UserReconciler::Converge(SecurityAdmin* admin, co
   failure.Update(co_await Suspend(admin, cluster, &plan.suspensions));
   if (plan.revocations.empty() && plan.suspensions.empty()) deleted_.ForgetCauses();
   if (cluster->lacks_users) {
-    // Nothing is granted, because the principal that a User wants may belong to an ignored one.
+    // Grant nothing while Users are missing from the cache, because the principal that a User wants may
+    // belong to one of them.
     owner_uids_.clear();
     failure.Update(co_await ReportOutage(cluster, users, OutageProblem(*cluster)));
     if (!failure.ok()) co_return failure;
@@ -224,7 +228,8 @@ env::Task<runtime::Reconciled> UserReconciler::Converge(SecurityAdmin* admin, co
     owner_uids_.push_back(owner.user->meta.uid);
     changed = changed || (owner.changes_kafka() && owner.failure.ok());
     if (!cluster->outage.empty()) {
-      // A broker without a quorum still answers, but from stale metadata.
+      // During an outage of the quorum, a broker still responds, but its metadata is stale. The User's state
+      // is therefore reported as unknown.
       failure.Update(owner.failure);
       if (auto unknown = tracker_.ProblemStatus(*owner.user, OutageProblem(*cluster), now_ms))
         writes.emplace_back(owner.user, *std::move(unknown));
@@ -284,7 +289,9 @@ env::Task<void> UserReconciler::SyncSecret(PrincipalChange* owner, const UserClu
   DOHLE_CHECK(owner->user != nullptr && owner->failure.ok());
   const CredentialMark mark{owner->record.name, cluster->cluster_id, owner->record.owner,
                             owner->record.generation};
-  // If a lagging broker hides a new record, the next pass needs the old mark to write the same record again.
+  // The User has brought its credentials from another cluster, and their record was only just written. Keep
+  // the User's annotation until a later pass sees that record. If a lagging broker hides the record, the next
+  // pass needs the old annotation to write the same record again.
   const bool unconfirmed =
       !snapshot->records.contains(owner->username) && mark.owner != owner->user->meta.uid;
   if (unconfirmed) co_return;
@@ -316,7 +323,8 @@ env::Task<Status> UserReconciler::ReportOutage(const UserCluster* cluster, const
   for (const UserRef& user : *users) {
     if (user->meta.deleting()) continue;
     vanished.erase(user->meta.uid);
-    // A restart invalidates no credentials, so it must not cause two writes for every User.
+    // While the Cluster only restarts, the credentials stay valid. Keep a status that is up to date, so that
+    // a restart does not cause two status writes for every User.
     const api::UserStatus& present = tracker_.StatusOf(*user);
     const api::Condition* ready = api::FindCondition(present.conditions, kReadyCondition);
     const bool is_current = ready != nullptr && present.observed_generation == user->meta.generation &&
@@ -352,7 +360,8 @@ env::Task<void> UserReconciler::WriteStatus(UserRef user, api::UserStatus status
     co_return;
   }
   const api::Condition& ready = *api::FindCondition(status.conditions, kReadyCondition);
-  // Users are usually applied together with their Cluster, and their events would displace the Cluster's.
+  // ClusterNotReady causes no event. Users are usually applied together with their Cluster, and their
+  // warnings would crowd out the Cluster's own events while it starts.
   if (ready.status != "True" && ready.reason != kReasonClusterNotReady)
     events_.Warning(k8s::kUsers, user->meta, ready.reason, "Reconcile", ready.message);
   tracker_.OnStatusWritten(*user, std::move(status));

@@ -33,7 +33,8 @@ struct UserCluster {
   UserIssuer issuer;
   std::string cluster_id;  // Kafka's id of the cluster, or "" if the Cluster's status has none yet.
   std::string outage;  // Explains why the Cluster cannot be observed, or is "". Its Users are then not Ready.
-  // True if Users are ignored, so that the cached ones may be outdated or incomplete.
+  // True if the operator ignores some Users of the namespace, for example because it exceeds its limits. The
+  // cached Users may then be outdated or incomplete.
   bool lacks_users = false;
 };
 
@@ -64,7 +65,8 @@ class UserReconciler {
   using StatusWrites = std::vector<std::pair<UserRef, api::UserStatus>>;
 
   env::Task<runtime::Reconciled> ObserveAndConverge(UserCluster cluster, std::vector<UserRef> users);
-  // Removes the records from `snapshot` whose User may still exist.
+  // This method is used while the cache may lack Users. It removes each record from `snapshot` whose User may
+  // still exist, so that the plan revokes only the Users that are certainly deleted.
   env::Task<void> DropUnconfirmedRecords(const UserCluster* cluster, const std::vector<UserRef>* users,
                                          UserSnapshot* snapshot);
   // Calls PlanUsers(), and calls it again after it has looked up the facts that were missing.

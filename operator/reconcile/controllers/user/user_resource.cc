@@ -13,7 +13,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// The Cluster need not exist yet, so a User that took such a name first would keep it from starting.
+// Returns true if the operator could need the name `secret` for the certificates of some Cluster. That
+// Cluster need not exist yet. If a User took the name first, the Cluster could not start.
 bool IsReservedForClusters(std::string_view secret) {
   return secret.ends_with(resources::AuthoritiesSecretName("")) ||
          secret.ends_with(resources::NodeSecretName("")) ||
@@ -27,7 +28,8 @@ CredentialMark CredentialMark::Of(const k8s::ObjectMeta& object, std::string_vie
   const std::string text(object.Annotation(kCredentialAnnotation));
   const std::vector<std::string> parts = absl::StrSplit(text, '/');
   int64_t generation = 0;
-  // The owner can become part of a record and of a certificate.
+  // Anyone who can edit the object can forge the annotation. Validate the owner strictly, because it can
+  // become part of a registry record and of a certificate.
   const bool valid =
       parts.size() == 4 && parts[0] == name && !parts[2].empty() && parts[2].size() <= kMaxOwnerBytes &&
       parts[2].find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos &&

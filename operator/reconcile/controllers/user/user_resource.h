@@ -1,4 +1,5 @@
-// The cached form of a User resource, and the reasons of its condition Ready. The functions are pure.
+// The cached form of a User resource, and the annotation that identifies its credentials. The functions are
+// pure.
 #pragma once
 
 #include <memory>
@@ -14,8 +15,9 @@
 
 namespace dohle::reconcile {
 
-// The operator puts this annotation on a User and on its Secret. A backup contains it and a new manifest does
-// not, so it distinguishes a restored User from a new User of the same name. It contains nothing secret.
+// The operator puts this annotation on a User and on its Secret. A User that is restored from a backup has
+// the annotation, whereas one that is created from a new manifest does not. That distinguishes two Users of
+// the same name. The value contains nothing secret.
 inline constexpr char kCredentialAnnotation[] = "dohle.dev/credential";
 
 // The content of kCredentialAnnotation. All fields are empty if an object has no mark.
@@ -37,7 +39,9 @@ struct UserResource {
   // A hash of the annotations. Changing any annotation makes the operator read the User's Secrets at once.
   size_t annotations_hash = 0;
   CredentialMark mark;
-  api::UserSpec spec;  // It includes the protections that the stored spec omits.
+  // The spec, including the protections that stay in effect although the stored spec omits them
+  // (api/protections.h).
+  api::UserSpec spec;
   api::Protections protections;
   api::UserStatus status;
   std::string errors;    // The validation errors of the spec, or "" if it is valid.
@@ -61,7 +65,7 @@ StatusOr<UserResource> ReadUserResource(const k8s::Json& stored);
 
 // Explains why a User is not ready.
 struct UserProblem {
-  std::string_view reason;  // One of the constants below.
+  std::string_view reason;  // One of the reasons in common/conditions.h.
   std::string message;
   bool unknown = false;  // True if the User may well work, so that its Ready condition is Unknown.
 };

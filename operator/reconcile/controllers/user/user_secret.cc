@@ -60,7 +60,8 @@ StatusOr<UserCertificateSecret> CertificateSecret(const UserResource& user, cons
     request.validity_ms = issuer.validity_ms;
     identity = pki::Issue(authority, request);
     DOHLE_RETURN_IF_ERROR(identity.status());
-    // Applications often read the store's password once and the store again and again, so the password stays.
+    // Keep the key store's password when the certificate is renewed. Applications often reload the key store,
+    // but read its password only once.
     std::string& password = secret.data[kUserStorePasswordKey];
     if (!IsUsablePassword(password)) password = GeneratePassword();
     DOHLE_ASSIGN_OR_RETURN(secret.data[kUserStoreKey],

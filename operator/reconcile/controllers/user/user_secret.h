@@ -36,8 +36,9 @@ struct UserCertificateSecret {
   int64_t renewal_ms = 0;
 };
 
-// Returns the Secret of a User of the type TLS. It keeps the certificate in `present` if that belongs to
-// `credential_id` and to the current authority and is not due for renewal. `issuer` must have a clients CA.
+// Returns the content of the Secret for a User of the type TLS. `present` is the Secret's current content.
+// Its certificate is kept if it was issued for `credential_id` by the current authority, and is not due for
+// renewal. `issuer` must have a clients CA.
 StatusOr<UserCertificateSecret> CertificateSecret(const UserResource& user, const std::string& credential_id,
                                                   const UserIssuer& issuer, const UserSecretData& present,
                                                   int64_t now_ms);

@@ -15,7 +15,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// Lists the keys that come from spec.secretTemplate, so that they can be removed without removing those of others.
+// This annotation lists the labels and annotations that came from spec.secretTemplate. When the template
+// changes, the operator can then remove its own keys and leave those of other tools.
 constexpr char kTemplateKeysAnnotation[] = "dohle.dev/template-keys";
 
 UserSecretState SecretProblem(std::string_view reason, std::string message) {
@@ -31,7 +32,9 @@ std::string CredentialOwner(const k8s::ObjectMeta& secret, const std::string& us
   return BelongsTo(secret, k8s::kUsers, {.name = {secret.name.ns, user}}, !owner.empty()) ? owner : "";
 }
 
-// A backup tool does not overwrite a Secret, so a new one would replace the credentials permanently.
+// Returns true if the User was restored from a backup, and its Secret may still follow. The operator must not
+// create the Secret then. Backup tools do not overwrite an existing Secret, so the old credentials would be
+// lost permanently.
 bool AwaitsRestoredSecret(const UserResource& user, const CredentialMark& mark) {
   return mark.owner != user.meta.uid && user.status.secret.empty() &&
          !user.spec.authentication.password_secret;
@@ -103,7 +106,8 @@ env::Task<StatusOr<UserSecretState>> UserSecretStore::Sync(UserRef user, Credent
 
 env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncOrFail(UserRef user, CredentialMark mark,
                                                                  UserIssuer issuer) {
-  // Only a User whose spec has changed can have a Secret from an earlier type.
+  // A User that needs no Secret can still have one if its type of authentication was changed. Skip the
+  // request if its spec has never changed, or if the status shows that the Secret was already deleted.
   if (!user->needs_secret() &&
       (user->meta.generation <= 1 ||
        (user->status.secret.empty() && user->status.observed_generation == user->meta.generation)))
@@ -142,7 +146,8 @@ env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncPassword(UserRef user,
   if (const std::optional<api::PasswordSecret>& reference = user->spec.authentication.password_secret) {
     k8s::ObjectName name{user->meta.name.ns, reference->name};
     DOHLE_CO_ASSIGN_OR_RETURN(Stored source, co_await Read(std::move(name)));
-    // One message covers both cases, so that it does not reveal which Secrets exist.
+    // A missing Secret and a missing label get the same message, so that a User's status does not reveal
+    // which Secrets exist.
     if (source.meta.Label(api::kUserPasswordLabel) != "true") {
       co_return SecretProblem(kReasonSecretUnusable,
                               fmt::format("The Secret {} does not exist or lacks the label {}=true.",

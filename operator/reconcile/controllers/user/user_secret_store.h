@@ -30,8 +30,8 @@ class UserSecretStore {
   UserSecretStore(env::Env& env, k8s::Client& api) : env_(env), api_(api) {}
 
   // Creates, updates or deletes the Secret of `user`, whose spec must be valid. `mark` comes from the User's
-  // record in the registry. A restored User waits for its Secret. An error is temporary, so the caller should
-  // try again soon.
+  // record in the registry. If the User was restored from a backup and its Secret is still missing, no Secret
+  // is created, and the result reports a problem. An error is temporary, so the caller should try again soon.
   env::Task<StatusOr<UserSecretState>> Sync(UserRef user, CredentialMark mark, UserIssuer issuer);
 
   // Returns the CredentialMark::owner of the Secret of `user`, or "" if the Secret is missing or foreign.

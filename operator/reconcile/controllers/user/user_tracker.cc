@@ -104,7 +104,8 @@ void UserTracker::OnSynced(const PrincipalChange& owner, const UserIssuer& issue
   }
   if (result.ok() && !result->problem) {
     entry.failures = 0;
-    // A renewal time in the past means that the authority expires first, and its replacement changes the inputs.
+    // If the renewal time is already in the past, the certificate is limited by the expiry of its authority,
+    // so renewing would not help. The User is synchronised again when that authority is replaced.
     entry.due_ms = result->renewal_ms > now_ms ? result->renewal_ms : INT64_MAX;
   } else {
     const bool awaited = result.ok() && result->problem->reason == kReasonAwaitingRestore;

@@ -1,6 +1,7 @@
 // UserTracker remembers what the operator knows about the Secrets and the statuses of one Cluster's Users. It
 // decides which Secrets a pass reads and which statuses it writes, and thereby bounds the load on the API
-// server. The operator may not watch Secrets, so unchanged Users take turns at a fixed total rate.
+// server. The operator has no permission to watch Secrets, so it polls the Secrets of unchanged Users in
+// rotation, at a fixed total rate.
 //
 // The class does no I/O and is not thread-safe. All times are Unix times in milliseconds.
 #pragma once
@@ -35,16 +36,17 @@ class UserTracker {
   // Records the result of UserSecretStore::Sync(). After an error or a problem, the User is retried with back-off.
   void OnSynced(const PrincipalChange& owner, const UserIssuer& issuer,
                 const StatusOr<UserSecretState>& result, int64_t now_ms);
-  // Records the result of the changes of `owner` in Kafka. Returns the problem if they, or the synchronisation of its
-  // Secret, have been failing for a minute.
+  // Records the result of the changes that were made in Kafka for `owner`. Returns a problem to report if
+  // those changes or the updates of the User's Secret have been failing for a minute.
   std::optional<UserProblem> LastingFailure(const PrincipalChange& owner, int64_t now_ms);
   // Returns the time at which SelectSecrets() will next return something, if nothing changes.
   int64_t next_due_ms() const { return next_due_ms_; }
 
   // Records that the operator does not maintain the Secret of `user` at present.
   void OnRefused(const UserResource& user) { entries_[user.meta.uid].refused = true; }
-  // Returns true if the replacement of an authority must wait for `user`, because its certificate has not been
-  // checked against the credentials with `revision`. Invalid and refused Users never delay a replacement.
+  // Returns true if the certificate of `user` has not been checked yet against the given revision of the
+  // Cluster's certificate authorities. The replacement of an authority must then wait for this User. Invalid
+  // and refused Users never delay a replacement.
   bool IsOutdated(const UserResource& user, const std::string& revision) const;
 
   // Returns the status that `user` has on the API server, including writes that the informer has not seen yet.
