@@ -35,8 +35,9 @@ k8s::Json MetadataOfNewObject(const ClusterResource& cluster, std::string_view c
                                      resources::Ownership::kOwned, component)["metadata"];
 }
 
-// Returns a patch that makes the operator the only manager of the ports of `service`. They would otherwise
-// belong to the backup tool, and server-side apply could neither remove nor renumber them.
+// Returns a patch that makes the operator the only field manager of the ports of `service`. After a restore,
+// the backup tool is their manager, so the operator's server-side apply could neither remove nor renumber
+// them.
 k8s::Json PortOwnershipPatch(const OwnedObject& service) {
   k8s::Json entry = {{"manager", resources::kManagedBy},
                      {"operation", "Apply"},
@@ -65,7 +66,9 @@ env::Task<Status> SendAdoption(k8s::Client* client, const k8s::Resource* resourc
   co_return patched.status();
 }
 
-// The cache may not show yet that the Cluster is being deleted and has orphaned its objects on purpose.
+// Reads the Cluster without the cache, and returns false if it is being deleted. A deletion with
+// `--cascade=orphan` removes the owner references on purpose, and a stale cache must not make the operator
+// add them again.
 env::Task<StatusOr<bool>> CanAdopt(k8s::Client* client, const ClusterResource* cluster) {
   const StatusOr<k8s::Json> current = co_await client->Get(k8s::kClusters, cluster->meta.name);
   if (absl::IsNotFound(current.status())) co_return false;
@@ -106,7 +109,8 @@ env::Task<StatusOr<bool>> AdoptPreparedClaims(k8s::Client* client, const Cluster
                                               const LiveObjects* live) {
   bool found = false;
   const k8s::ListOptions in_namespace{.ns = cluster->meta.name.ns};
-  // The namespace may have any number of other claims, which no share of the cache limits.
+  // The namespace may have any number of unrelated claims. This list bypasses the cache and its memory limit,
+  // so it needs a limit of its own.
   constexpr size_t kMaxClaimBytes = size_t{16} << 20;
   const std::string infix = fmt::format("-{}-", cluster->meta.name.name);
   std::vector<k8s::Json> objects;
@@ -149,7 +153,8 @@ bool IsPreparedClaim(const k8s::Resource& resource, const k8s::ObjectMeta& objec
 
 k8s::Json AdoptionPatch(const ClusterResource& cluster, const k8s::Resource& resource,
                         const OwnedObject& object) {
-  // A trial claim belongs to no node and holds no data.
+  // Claims must not be garbage collected with the Cluster. The exception is a claim that the operator creates
+  // only to test the storage, because it belongs to no node and holds no data.
   const bool collected = resource != k8s::kPersistentVolumeClaims ||
                          object.meta.Label(resources::kComponentLabel) == kTrialComponent;
   const bool correct = collected ? object.meta.ControlledBy(cluster.meta.uid)

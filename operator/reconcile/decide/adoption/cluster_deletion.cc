@@ -29,7 +29,8 @@ env::Task<StatusOr<bool>> KeepsStorage(k8s::Client* client, const ClusterResourc
   if (cluster->spec.storage.deletion_policy != api::DeletionPolicy::kDelete ||
       cluster->meta.HasFinalizer("orphan"))
     co_return true;
-  // The garbage collector may already have orphaned the dependents and removed its finalizer.
+  // After a deletion with `--cascade=orphan`, the garbage collector may already have removed its finalizer.
+  // Detect that case from the ServiceAccount, which has then lost its owner reference.
   const k8s::ObjectName name{cluster->meta.name.ns, resources::ServiceAccountName(cluster->meta.name.name)};
   const StatusOr<k8s::ObjectMeta> dependent = co_await GetMeta(client, k8s::kServiceAccounts, name);
   if (!dependent.ok() && !absl::IsNotFound(dependent.status())) co_return dependent.status();
@@ -57,7 +58,8 @@ env::Task<Status> DeleteIfOwned(k8s::Client* client, const ClusterResource* clus
   co_return absl::IsNotFound(result) ? OkStatus() : result;
 }
 
-// Retains the volume of the deleted `claim`, whose deletion may have been an accident that preceded that of its Cluster.
+// Sets the PersistentVolume of the deleted `claim` to Retain. The claim may have been deleted by accident
+// before its Cluster was deleted, and its data must then survive.
 env::Task<Status> RetainVolumeOf(k8s::Client* client, const OwnedObject* claim) {
   if (!MayHoldData(*claim)) co_return OkStatus();
   const StatusOr<bool> torn_down =
@@ -76,14 +78,16 @@ env::Task<Status> RetainVolumeOf(k8s::Client* client, const OwnedObject* claim) 
         "PersistentVolume {} is retained, because its claim {} may have been deleted before its Cluster.",
         name.name, ToString(claim->meta.name));
   }
-  // Such a volume only lacks the label by which a successor would find it.
+  // If the volume is already set to Retain, a denied patch loses no data. The volume then only lacks the
+  // label by which a later Cluster would find it.
   const bool retained = k8s::FindString(*found, "spec.persistentVolumeReclaimPolicy") == "Retain";
   co_return absl::IsNotFound(patched) || (retained && absl::IsPermissionDenied(patched)) ? OkStatus()
                                                                                          : patched;
 }
 
-// The cache may have missed the deletion of the claim, so the decision uses the API server's version, and the patch
-// applies only to that version.
+// Removes the finalizer from a claim whose Cluster is deleted. The cache may not show yet that the claim is
+// being deleted too. The function therefore reads the claim from the API server, and its patch applies only
+// to that version.
 env::Task<Status> ReleaseWithoutCluster(k8s::Client* client, EventSink* events, const k8s::ObjectMeta* cached,
                                         bool keeps_data) {
   const k8s::Resource& kind = k8s::kPersistentVolumeClaims;
@@ -107,7 +111,8 @@ env::Task<Status> ApplyDeletionPolicy(k8s::Client* client, const ClusterResource
   if (!cluster->meta.HasFinalizer(api::kStorageFinalizer)) co_return OkStatus();
   const StatusOr<bool> keep = co_await KeepsStorage(client, cluster);
   if (!keep.ok()) co_return keep.status();
-  // If the cached Cluster was deleted, its CRD may be back, and the claims may belong to a successor.
+  // The cache may be stale, so check that this Cluster still exists. It may have been removed together with
+  // its CRD, and the claims may now belong to a new Cluster of the same name.
   const k8s::ObjectName& name = cluster->meta.name;
   const StatusOr<k8s::ObjectMeta> current = co_await GetMeta(client, k8s::kClusters, name);
   if (!current.ok()) co_return absl::IsNotFound(current.status()) ? OkStatus() : current.status();

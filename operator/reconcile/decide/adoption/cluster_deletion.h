@@ -11,15 +11,18 @@
 
 namespace dohle::reconcile {
 
-// Ends the operator's work on `cluster`, which is being deleted, or is null because it no longer exists.
+// Cleans up after a deleted Cluster. `cluster` is the Cluster that is being deleted, or null if it no longer
+// exists.
 //
-// It first removes the finalizer from the claims in `live`, so that their owner can delete them without an operator. If
-// a claim is already deleted, it retains the volume, unless the policy is Delete or the namespace is being deleted.
-// Without the permission for that, it keeps the claim, records an event on it, and returns kPermissionDenied.
+// First, the function removes the operator's finalizer from the claims in `live`, so that a user can later
+// delete them without an operator. If a claim is already being deleted, its PersistentVolume is first set to
+// Retain, unless the policy is Delete or the namespace is being deleted. If the operator lacks the permission
+// for that, it keeps the finalizer, records an event on the claim, and returns kPermissionDenied.
 //
-// It then deletes the claims and the Secrets of `cluster`, and removes the Cluster's finalizer. It keeps them if the
-// policy is not Delete, if the CRD or the namespace is being deleted, or after `--cascade=orphan`. It always keeps
-// foreign volumes. The arguments must outlive the task, which runs on the client's executor.
+// Then the function deletes the claims and the Secrets of `cluster`, and removes the Cluster's finalizer. The
+// claims and Secrets are kept if the policy is not Delete, if the CRD or the namespace is being deleted, or
+// after `--cascade=orphan`. A volume that holds the data of another Kafka cluster is always kept. The
+// arguments must outlive the task, which runs on the client's executor.
 env::Task<Status> FinalizeCluster(k8s::Client* client, EventSink* events, const ClusterResource* cluster,
                                   const LiveObjects* live);
 

@@ -22,8 +22,9 @@ constexpr size_t kReleasesPerNamespace = 64;
 constexpr int kReleaseAttempts = 8;
 constexpr Backoff kReleaseBackoff{absl::Seconds(1), absl::Seconds(15)};
 
-// A conflict needs no retry, because the watch delivers the changed object. A blocked write means that another
-// operator leads, or that this one is stopping.
+// Returns true if the removal should be retried after `failure`. A conflict needs no retry, because the watch
+// delivers the changed object again. Neither does a cancelled write, which means that another operator is the
+// leader or that this one is stopping.
 bool MayReleaseLater(const Status& failure) {
   return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure) ||
          absl::IsResourceExhausted(failure);
@@ -69,7 +70,8 @@ env::Task<Status> OversizedObjects::TryRelease(const k8s::Resource& kind, const 
   }
   k8s::Json patch = FinalizerPatch(meta, OwnFinalizerOf(kind), false);
   const Status patched = co_await k8s::Patch(&client_, kind, meta.name, std::move(patch));
-  // The response is oversized too.
+  // The response contains the oversized object, so the client reports an error even if the patch has
+  // succeeded.
   if (!patched.ok() && CauseOf(patched) != ErrorCause::kOversizedResponse) co_return patched;
   if (!is_claim) {
     events_.Warning(kind, meta, "DataLeftBehind", "Delete",

@@ -1,7 +1,8 @@
 // Removes the operator's finalizer from deleted objects that are too large to be cached.
 //
-// The operator cannot read the deletion policy of such an object, so it keeps the topic of a Topic and the volumes of a
-// Cluster. The finalizer of a claim protects a volume, so it stays while the namespace has any Cluster.
+// The operator cannot read the deletion policy of such an object, so it deletes no data: the Kafka topic of a
+// Topic and the volumes of a Cluster are kept. An oversized claim keeps its finalizer as long as its
+// namespace has any Cluster, because that finalizer protects the volume.
 //
 // The class is not thread-safe and must be used on one executor.
 #pragma once
@@ -23,8 +24,9 @@ class OversizedObjects {
   // The arguments must outlive this object, which must outlive the executor's tasks.
   OversizedObjects(k8s::Client& client, EventSink& events) : client_(client), events_(events) {}
 
-  // Starts the removal if `object` is a placeholder (k8s/object_filter.h) that needs it. A failure that may be
-  // temporary is retried for about a minute. Call it for each list, so that a longer failure is overcome too.
+  // Starts to remove the finalizer if `object` is the placeholder (k8s/object_filter.h) of a deleted object
+  // that still has it. A temporary failure is retried for about a minute. Call this method each time that an
+  // informer lists the object, so that the removal is also retried after a longer failure.
   void OnIgnored(const k8s::Resource& kind, const k8s::Json& object);
 
  private:

@@ -1,9 +1,11 @@
-// The restore record is an annotation of a Cluster, so backups contain it although they omit the status. It
-// lists the claims and Secrets that the operator cannot recreate, and it holds the settings that would
-// otherwise live only in the status (see ReadCluster()). It also names the uid for which it was written.
+// Backup tools omit the status of a Cluster, but keep its annotations. The operator therefore stores the
+// facts that it needs after a restore in an annotation, the restore record. The record lists the claims and
+// Secrets that the operator cannot recreate, and holds the settings that would otherwise be only in the
+// status (see ReadCluster()). It also contains the uid of the Cluster.
 //
-// A Cluster with the record of another uid is being restored. The operator creates nothing for it until the
-// listed objects are back, because a backup tool does not overwrite an empty claim or a new authority.
+// If the uid in the record differs from the Cluster's own, the Cluster is being restored. The operator then
+// creates nothing for it until the listed objects are back. Otherwise it would create empty claims and a new
+// certificate authority, which the backup tool would not overwrite.
 #pragma once
 
 #include <optional>

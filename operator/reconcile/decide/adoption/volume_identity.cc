@@ -17,7 +17,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// A node examines its volumes first, so a process that has run for this time has accepted them.
+// A node checks its volumes at startup, and exits if they are foreign. If it has run for this long, it has
+// accepted them.
 constexpr int64_t kVolumeCheckMs = 10'000;
 
 std::optional<kafka::ForeignDirectory> RefusedDirectory(const PodState& pod) {
@@ -28,7 +29,8 @@ bool HasAcceptedVolumes(const PodState& pod, int64_t now_ms) {
   return pod.container_running && now_ms - pod.started_ms >= kVolumeCheckMs;
 }
 
-// Returns the refusal of node `id`, unless its only cause is that the Pod has a provisional cluster id.
+// Returns the directory that node `id` has refused to use. Returns nothing if the directory is in fact
+// correct, and the node refused it only because its Pod still has the provisional cluster id.
 std::optional<kafka::ForeignDirectory> ForeignVolumeOf(const Membership& membership, int32_t id) {
   auto refused = RefusedDirectory(membership.nodes[id].pod);
   if (refused && refused->node_id == id && refused->cluster_id == membership.quorum.cluster_id)
@@ -46,8 +48,9 @@ bool MayMissExistingData(const Membership& membership, int64_t now_ms) {
          });
 }
 
-// Returns a claim whose volume the spec omits, or null. The node must not start then, because the cluster would
-// continue without the partitions on that volume, and set them aside when the volume returns.
+// Returns a claim of `node` whose volume the spec omits, or null. The node must not start in that case. The
+// cluster would continue without the replicas on that volume, and the broker would treat them as stray logs
+// when the volume returns.
 const Claim* UnlistedClaimOf(const Node& node) {
   const auto found = std::ranges::find_if(node.claims, [](const Claim& claim) {
     return claim.index < 0 && !claim.volume.empty() && !claim.deleting && !claim.unbound &&
@@ -120,7 +123,8 @@ void ProtectExistingData(const Membership& membership, int64_t now_ms, NodeDecis
 
 PlannedSteps PlanVolumeIdentity(const Membership& membership) {
   PlannedSteps steps;
-  // The Pods hold the only evidence of the cluster id until the claims record it.
+  // Delete Pods only after the claims record the cluster id. Until then, the Pods' termination messages are
+  // the only evidence of it.
   const std::optional<resources::Quorum>& recorded = membership.nodes.quorum;
   for (const resources::Member& member : membership.members) {
     const PodState& pod = membership.nodes[member.id].pod;

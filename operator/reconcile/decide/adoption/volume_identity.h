@@ -1,13 +1,14 @@
-// Makes the cluster id on the volumes the identity of a Cluster. All functions are pure.
+// Handles a Cluster whose volumes already hold Kafka data, for example after a restore. The cluster id on
+// those volumes decides which Kafka cluster it is. All functions are pure.
 //
-// The id that the operator gives a new quorum is provisional until that quorum has formed. A node whose
-// volumes have another id exits and reports that id in its termination message
-// (lib/kafka/foreign_directory.h). The empty nodes cannot form a quorum alone, because a new quorum needs
-// all of its initial voters. The operator then records the reported id on the claims and recreates the Pods.
-// The empty nodes join like nodes that have lost their disks.
+// The operator gives a new quorum a provisional cluster id until that quorum has formed. If a node finds
+// another id on its volumes, it exits and reports that id in its termination message
+// (lib/kafka/foreign_directory.h). The operator then records the reported id on the claims and recreates the
+// Pods. Meanwhile, the nodes with empty volumes cannot form a quorum by themselves, because a new quorum
+// needs all of its initial voters. They later join like nodes that have lost their disks.
 //
-// Once the quorum has formed, such a report means that the volume is foreign. So is the volume of another
-// node of the same cluster. The operator never deletes the claim of a foreign volume.
+// Once the quorum has formed, a volume with another cluster id is called foreign. A volume that belongs to
+// another node of the same cluster is foreign too. The operator never deletes the claim of a foreign volume.
 #pragma once
 
 #include <cstdint>
@@ -20,17 +21,20 @@
 
 namespace dohle::reconcile {
 
-// Replaces a provisional cluster id in `membership` with the id that most volumes have, as soon as the nodes
-// that have not examined their volumes yet can no longer change the result. `now_ms` is the wall-clock time.
+// If the cluster id in `membership` is still provisional, replaces it with the id that most nodes have found
+// on their volumes. The function waits until the nodes that have not reported yet can no longer change that
+// majority. `now_ms` is the wall-clock time.
 void LearnClusterId(int64_t now_ms, Membership* membership);
 
-// Marks the claims of foreign volumes. It also blocks the Pods of the initial voters while another node has adopted
-// claims that may hold data, because the initial voters could form a new quorum without that node. Finally, it blocks
-// the Pod of each node that has a claim which the spec does not list.
+// Records these decisions, which keep a node from ignoring or destroying existing data:
+// - The claims of foreign volumes get an annotation.
+// - The initial voters do not start while another node has adopted claims that may hold data, because they
+//   could form a new quorum without that node.
+// - A node does not start if it has a claim for a volume that the spec does not list.
 void ProtectExistingData(const Membership& membership, int64_t now_ms, NodeDecisions* decisions);
 
-// Returns a blocked step for each node with a foreign or unlisted volume, and steps that delete the Pods
-// with a provisional id.
+// Returns a blocked step for each node that has a foreign volume, or a volume that the spec does not list.
+// Also returns steps that delete the Pods which still have the provisional cluster id.
 PlannedSteps PlanVolumeIdentity(const Membership& membership);
 
 }  // namespace dohle::reconcile

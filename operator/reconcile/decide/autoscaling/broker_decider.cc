@@ -19,28 +19,38 @@ namespace reason = broker_reason;
 using api::ScalingOutcome;
 
 constexpr int64_t kOneMinuteMs = 60'000;
-// A load that has lasted for a good part of a move is likely to outlast the move. The upper limit applies because an
-// overload costs more than a needless copy.
+// By default, the stabilization window for a scale-out is the time to move replicas to a new broker, divided
+// by kWindowsPerMove. A load that has lasted that long will probably still be there after the move. The
+// window has an upper limit, because an overload costs more than a needless copy.
 constexpr int64_t kWindowsPerMove = 6, kMinWindowMs = 15'000, kMaxWindowMs = 5 * kOneMinuteMs;
 constexpr int64_t kLongWindows = 4;  // A pulsing load is averaged over this many windows.
-// A scale-in copies the same replicas as the next scale-out, so the brokers must have been needless for many moves.
+// By default, brokers are removed only after they have been unnecessary for many times the duration of a
+// move. The next scale-out would have to copy the same replicas again.
 constexpr int64_t kMovesPerScaleInDelay = 15, kMinScaleInDelayMs = 30 * kOneMinuteMs,
                   kMaxScaleInDelayMs = 8 * 60 * kOneMinuteMs;
 constexpr int64_t kQuickMoveMs = 3 * kOneMinuteMs;
-// The growth of the used space is measured over this time, and extrapolated for as long beyond the end of a move.
+// The growth of the used disk space is measured over this time. It is then extrapolated over the duration of
+// a move plus this time.
 constexpr int64_t kSpaceForecastMs = 10 * kOneMinuteMs;
-// A load that rises is extrapolated for this many windows. No guess raises a measured demand by more than this factor.
+// A rising load is extrapolated over kRiseWindows stabilization windows. An extrapolation never raises the
+// measured demand by more than the factor kMaxRise.
 constexpr double kRiseWindows = 3, kMaxRise = 1.5;
-// After a scale-out, the demand is guessed again only if that grows the cluster by this factor.
+// Saturated brokers hide part of the demand, so it has to be guessed. The guess is used only if it grows the
+// cluster by at least this factor.
 constexpr double kMinSaturatedGrowth = 1.6;
-// A cluster is at its limit if its mean saturation is this high, and if it serves this share of its highest traffic.
+// After a scale-out, the cluster counts as still overloaded if two things hold. Its mean saturation is at
+// least kFullySaturated, and it serves at least kFullTrafficShare of the highest traffic since the saturation
+// began.
 constexpr double kFullySaturated = 0.98, kFullTrafficShare = 0.9;
 // A scale-out has helped if it has reached this fraction of the predicted gain. Real brokers scale less than linearly.
 constexpr double kMinGainShare = 0.25;
-// The balancer needs up to a minute to notice new traffic, so no change counts as a failure before this time.
+// The balancer needs up to a minute to notice new traffic. A scaling change is therefore not judged a failure
+// until this time has passed.
 constexpr int64_t kTrialMs = 2 * kOneMinuteMs;
-constexpr double kNewLoadFactor = 1.3;  // Traffic that has risen by this factor deserves another attempt.
-// The balancer's tolerance adds to that of the autoscaler, so only a load above this value is reported as uneven.
+// After a scale-out that did not help, the autoscaler tries again once the traffic has risen by this factor.
+constexpr double kNewLoadFactor = 1.3;
+// The busiest broker is reported as unevenly loaded only if it exceeds its target by this factor. The factor
+// covers the tolerances of both the balancer and the autoscaler.
 constexpr double kUnevenLoad = 1.3;
 
 // The inputs of one decision.
@@ -60,8 +70,9 @@ struct Situation {
   double Recent(const RateHistory& history) const {
     return history.Mean(now_ms - std::max(window_ms, history.last_length_ms()), now_ms).value_or(0);
   }
-  // Returns the levels in the last three windows, so that a spike does not count. If longer windows have a higher minimum,
-  // it returns those, so that the pauses of a pulsing load do not count either. The levels are 0 if they are unknown.
+  // Returns the minimum and the median of the means in the last three stabilization windows, so that a spike
+  // does not count. If the same statistics over longer windows have a higher minimum, it returns those, so
+  // that the pauses of a pulsing load do not count either. Both values are 0 if they are unknown.
   RateHistory::Thirds Lasting(const RateHistory& history) const {
     if (history.end_ms() != now_ms) return {};
     const int64_t length_ms = 3 * std::max(window_ms, history.last_length_ms());
@@ -71,7 +82,8 @@ struct Situation {
   }
   // Returns true if a whole window has been measured since brokers or replicas last moved.
   bool IsSettled() const { return now_ms - state.moving_ms >= std::max<int64_t>(window_ms, 1); }
-  // Returns the bytes per second at which the busiest broker would be on target.
+  // Estimates the cluster's capacity, which is the total client traffic in bytes per second at which the
+  // busiest broker would be exactly on target.
   double Capacity() const {
     return Recent(state.load.traffic()) / std::max(Recent(state.load.busiest()), 0.01);
   }
@@ -99,11 +111,13 @@ BrokerDecision Change(const Situation& s, int32_t to, std::string_view cause, co
 
 double LoadLimit(const Usage& usage) { return usage.brokers * (1 + kLoadTolerance); }
 
-// Returns false if the last scale-out has evidently ended the overload, although the brokers are still saturated. A busy
-// broker forms larger batches, so its saturation stays high over a wide range of loads.
+// Returns true if the saturated brokers may be hiding further demand. Returns false if the last scale-out has
+// evidently ended the overload. The saturation alone cannot show that, because a busy broker forms larger
+// batches and so stays saturated over a wide range of loads.
 bool MayHideDemand(const Situation& s, const LoadHistory::Saturation& saturation) {
   if (s.state.moving_ms <= saturation.since_ms) return true;
-  // The traffic falls when the producers have sent what they had queued.
+  // If the overload is over, the traffic falls as soon as the producers have sent the records that they had
+  // queued.
   return s.state.load.usage().mean >= kFullySaturated &&
          s.Recent(s.state.load.traffic()) >= kFullTrafficShare * saturation.most_traffic;
 }
@@ -116,7 +130,7 @@ std::optional<Shortage> ActivityShortage(const Situation& s) {
   if (!saturation || s.now_ms - saturation->since_ms < s.window_ms || recent <= LoadLimit(usage)) {
     const auto [least, lasting] = s.Lasting(load.demand());
     if (least <= LoadLimit(usage)) return std::nullopt;
-    // The latest measurement may have fallen into a pause.
+    // The load may pulse, so the latest measurement can be low. Report the last one that exceeded the target.
     Usage reported = load.last_overload();
     if (!reported.lacks_room)
       reported.mean = lasting * reported.target / std::min(reported.brokers, reported.reporting);
@@ -126,7 +140,8 @@ std::optional<Shortage> ActivityShortage(const Situation& s) {
   const int64_t length_ms = std::max<int64_t>(s.now_ms - saturation->since_ms, 1);
   const double certain = saturation->demand_ms / static_cast<double>(length_ms);
   const double twice = 2 * std::ceil(0.95 * certain);  // An error of the measurement must not round it up.
-  // If copies take long, a wrong guess is expensive, so the saturation must first outlast a move.
+  // If copying replicas takes long, a wrong guess is expensive. In that case, guess only after the brokers
+  // have been saturated for longer than a move takes.
   const bool may_guess =
       s.IsSettled() && (s.observed.move_ms <= kQuickMoveMs || length_ms >= s.observed.move_ms);
   if (may_guess && MayHideDemand(s, *saturation) && twice >= kMinSaturatedGrowth * usage.brokers)
@@ -139,7 +154,9 @@ std::optional<Shortage> ActivityShortage(const Situation& s) {
 // Returns the demand for space at the time when new brokers could relieve the disks.
 double SpaceForecast(const Situation& s) {
   const double lasting = s.Lasting(s.state.space).median;
-  // Copies occupy space twice. The smaller of two rises ignores a single large write.
+  // Do not extrapolate shortly after a move, because a replica occupies space on two brokers while it is
+  // being copied. Otherwise, use the smaller of the last two increases, so that a single large write does not
+  // count as a trend.
   if (s.now_ms - s.state.moving_ms < kSpaceForecastMs) return lasting;
   const int64_t third_ms = kSpaceForecastMs / 3;
   const auto level = [&](int64_t thirds_ago) {
@@ -153,7 +170,8 @@ double SpaceForecast(const Situation& s) {
   return std::min(lasting + rise * thirds_ahead, kMaxRise * lasting);
 }
 
-// Returns the part of `demand` that brokers can share, which is at most one broker for each partition.
+// Returns the part of `demand` that more brokers could take over. A partition has only one leader, so it
+// counts with at most the load of one broker.
 double DivisibleDemand(const Situation& s, double demand) {
   double excess = 0;
   for (const PartitionShare& partition : s.Partitions())
@@ -161,15 +179,16 @@ double DivisibleDemand(const Situation& s, double demand) {
   return demand - excess;
 }
 
-// Returns the load of the busiest of `brokers` brokers. A partition counts with at most the load 1.
+// Predicts the load of the busiest broker if the cluster had `brokers` brokers. The load 1 means that it is
+// exactly on target, and no partition counts with more than that.
 double PredictBusiest(const Situation& s, double demand, int32_t brokers) {
   const auto share =
       s.observed.predict && demand > 0 ? s.observed.predict(brokers, 1 / demand) : std::nullopt;
   return share ? *share * demand : DivisibleDemand(s, demand) / brokers;
 }
 
-// Returns the first size from `least` to `most` whose predicted load is at most `load`. The steps double, because a
-// prediction is expensive.
+// Returns the first number of brokers from `least` to `most` at which the busiest broker's predicted load is
+// at most `load`. The search skips numbers in doubling steps, because each prediction is expensive.
 std::optional<int32_t> FirstSizeWithin(const Situation& s, double demand, double load, int32_t least,
                                        int32_t most) {
   const int32_t step = std::max(static_cast<int32_t>(s.observed.shape.zones.size()), s.observed.shape.step);
@@ -245,7 +264,8 @@ std::optional<BrokerDecision> ScaleOutForSpace(const Situation& s, const Usage& 
   return decision;
 }
 
-// Returns the decision that keeps the cluster from growing again for the same load, unless the last scale-out has helped.
+// If the last scale-out is not known to have helped, returns a decision that keeps the cluster from growing
+// again for the same load. Returns nothing if the cluster may grow.
 std::optional<BrokerDecision> AwaitSuccessOfLastScaleOut(const Situation& s, const Shortage& shortage,
                                                          int32_t needed) {
   const std::optional<api::ScalingChange>& last = s.state.last_change;
@@ -257,7 +277,8 @@ std::optional<BrokerDecision> AwaitSuccessOfLastScaleOut(const Situation& s, con
   }
   if (last->outcome != ScalingOutcome::kDidNotHelp) return std::nullopt;
   const double traffic = s.Recent(s.state.load.traffic());
-  if (!s.state.failed_traffic) s.state.failed_traffic = traffic;  // The operator has restarted since then.
+  // The value is lost when the operator restarts, so use the current traffic instead.
+  if (!s.state.failed_traffic) s.state.failed_traffic = traffic;
   if (traffic > kNewLoadFactor * *s.state.failed_traffic) return std::nullopt;  // This is another load.
   return Keep(
       s.brokers, reason::kWouldNotHelp,
@@ -278,7 +299,8 @@ std::optional<BrokerDecision> ScaleOutForActivity(const Situation& s) {
     return waiting;
   if (s.brokers >= s.limits.max_brokers) return AtMaxBrokers(s, *shortage, needed);
 
-  // A few large partitions may divide evenly only among more brokers than their sum needs.
+  // If a few large partitions carry the load, the number of brokers that their sum needs may not divide them
+  // evenly. Larger clusters are therefore considered too.
   const int32_t least = std::min(wanted, s.limits.max_brokers);
   const int32_t most = std::min(std::max(least, 2 * s.brokers), s.limits.max_brokers);
   const double before = PredictBusiest(s, shortage->assumed, s.brokers);
@@ -299,7 +321,8 @@ std::optional<BrokerDecision> ScaleOutForActivity(const Situation& s) {
 BrokerDecision ScaleIn(const Situation& s, const Usage& usage, double demand) {
   const ClusterShape& shape = s.observed.shape;
   const std::optional<RecurringPeak> recurring = s.state.peaks.recurring();
-  // A recurring peak may use the tolerance, whereas the headroom keeps the usual load from undoing a scale-in.
+  // The usual load must fit with kLoadTolerance to spare, so that it does not undo the scale-in. A recurring
+  // peak needs no such headroom, and may even exceed the target by that tolerance.
   const int32_t kept = recurring ? BrokersFor(recurring->demand / (1 + kLoadTolerance), shape) : 0;
   const auto size_since = [&](int64_t ago_ms) {
     const double peak = s.state.peaks.MaxSince(s.now_ms - ago_ms);
@@ -317,7 +340,8 @@ BrokerDecision ScaleIn(const Situation& s, const Usage& usage, double demand) {
   }
   if (kept >= s.brokers) return keep(" No broker is removed, because a peak that needs them recurs.");
   const int32_t enough = size_since(s.scale_in_delay_ms);
-  // While the need is still falling, the brokers stay, so that no replica moves twice.
+  // While the demand is still falling, keep the brokers. Removing them in one step later avoids moving
+  // replicas twice.
   if (enough >= s.brokers || s.now_ms - s.state.steady_since_ms < s.scale_in_delay_ms ||
       size_since(s.scale_in_delay_ms * 9 / 10) < enough) {
     return keep(fmt::format(" Brokers are removed when fewer have had room to spare for {}.",
@@ -341,7 +365,8 @@ BrokerDecision ScaleIn(const Situation& s, const Usage& usage, double demand) {
                   usage.resource->format(load * usage.target)));
 }
 
-// Sets the outcome of the last change once it is known. A change that has not helped may still do so later.
+// Decides whether the last scaling change has helped, and records that once it is known. The outcome can
+// still change from kDidNotHelp to kHelped later.
 void CheckOutcome(const Situation& s, const Usage& usage) {
   constexpr std::string_view kOutcomeStart = " After ";
   std::optional<api::ScalingChange>& change = s.state.last_change;
@@ -351,7 +376,8 @@ void CheckOutcome(const Situation& s, const Usage& usage) {
   const bool pending = change->outcome == ScalingOutcome::kPending,
              for_space = change->reason == kSpaceReason;
   const double busiest = for_space ? usage.busiest / usage.target : s.Recent(load.busiest());
-  // A load that has merely ended does not vindicate a change that has already failed.
+  // A load within its target counts as a success only while the outcome is pending. If the change has already
+  // failed, the load may simply have ended.
   bool helped =
       pending &&
       (for_space ? busiest <= 1 : busiest <= kUnevenLoad && s.Recent(load.demand()) <= LoadLimit(usage));
@@ -373,7 +399,8 @@ void CheckOutcome(const Situation& s, const Usage& usage) {
                   BytesText(s.Recent(load.traffic())));
 }
 
-// The configured bounds apply without a delay. Only safety can postpone them.
+// Returns a decision if the number of brokers is outside minBrokers and maxBrokers. These limits apply
+// without a stabilization window, and only BrokerObservation::scale_in_blocker postpones the change.
 std::optional<BrokerDecision> EnforceBounds(const Situation& s) {
   if (s.brokers < s.limits.min_brokers) {
     return Change(s, s.limits.min_brokers, reason::kBelowMinBrokers,
@@ -400,9 +427,10 @@ double Remember(const Situation& s, const std::vector<Usage>& activity, const st
   state.space.set_keep_ms(keep_ms);
   if (space && !after_gap) state.space.Add(*last_ms, s.now_ms, space->demand);
 
-  // A broker without a reading may be the busiest one.
+  // The observation is complete only if all brokers have reported, because a missing one may be the busiest.
   if (!activity.empty() && state.load.usage().reporting >= s.brokers) state.complete_ms = s.now_ms;
-  // New brokers report their load a little later than they start.
+  // New brokers report their load a little later than they start, so the cluster counts as still changing
+  // until they do.
   if (state.complete_ms != s.now_ms && state.last_change && s.now_ms - state.changed_ms < kTrialMs)
     state.moving_ms = s.now_ms;
   const bool resized = std::exchange(state.brokers, s.brokers) != s.brokers;

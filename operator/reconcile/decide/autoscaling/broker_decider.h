@@ -2,14 +2,17 @@
 // one Cluster. tests/bench/autoscaling measures the quality of its decisions, so run that after every change.
 //
 // Each decision has three steps:
-// 1. Estimate. The cluster needs more brokers if its demand (cluster_load.h) has stayed above its size, or if its disks
-//    are about to exceed their target. Saturated brokers hide the demand, so the cluster then grows to twice the demand
-//    that is certain. It needs fewer brokers if a smaller cluster would have been enough for a long time. Both periods
-//    are longer if moving replicas takes long.
-// 2. Predict. The balancer reports what the busiest broker would carry. A scale-out must relieve that broker, and a
-//    scale-in must leave it within its target. A partition never justifies more than one broker.
-// 3. Check. A scale-out that has not raised the cluster's capacity is not repeated. If a peak returns after a scale-in,
-//    its brokers stay for the next one (peak_history.h).
+//
+// 1. Estimate the demand, which is the number of brokers that the load needs (cluster_load.h). The cluster
+//    should grow if the demand has stayed above its size, or if its disks are about to exceed their target.
+//    Saturated brokers cannot show the full demand, so the cluster then grows to twice the measured one. It
+//    should shrink if fewer brokers would have been enough for a long time. Both waiting times are longer if
+//    moving replicas takes long.
+// 2. Predict the load of the busiest broker by running the balance planner. A scale-out must relieve that
+//    broker, and a scale-in must leave it within its target. A partition cannot be split, so it never
+//    justifies more than one broker.
+// 3. Check the result. A scale-out that has not raised the cluster's capacity is not repeated. If a peak
+//    returns after a scale-in, the added brokers stay for the next peak (peak_history.h).
 #pragma once
 
 #include <cstdint>
@@ -47,13 +50,15 @@ struct BrokerObservation {
   int64_t time_ms = 0;  // The current time on any monotonic clock.
   ClusterShape shape;
   std::vector<BrokerReading> readings;  // Brokers that are down have none.
-  // These clauses explain why no broker may be removed now, and why the balancer could not use a new one. They are empty
-  // if there is no such reason.
+  // `scale_in_blocker` explains why no broker may be removed now. `scale_out_blocker` explains why the
+  // balancer could not use a new broker now. Each is a lower-case clause, or is empty if there is no such
+  // reason.
   std::string scale_in_blocker = {}, scale_out_blocker = {};
   bool moving = false;  // True while brokers are starting or leaving, or replicas are being moved.
   int64_t move_ms = kBrokerStartMs;  // The time until a new broker would carry its share of the load.
-  // The two functions may be expensive, so they are called only for a load above its target, or before a scale-in.
-  // This one returns the partitions with the most traffic, the busiest first. It is null if they are unknown.
+  // Returns the partitions with the most traffic, the busiest first. It is null if they are unknown. This
+  // callback and the next one may be expensive, so they are called only if a load exceeds its target, or
+  // before a scale-in.
   std::function<std::vector<PartitionShare>()> partitions = nullptr;
   // Returns the fraction of the client traffic that the busiest broker would carry after the balancer has spread the
   // replicas over `brokers` brokers. No partition counts with more than `max_share`. If the function is null or returns
@@ -61,9 +66,9 @@ struct BrokerObservation {
   std::function<std::optional<double>(int32_t brokers, double max_share)> predict = nullptr;
 };
 
-// The values of BrokerDecision::reason, apart from Resource::reason, which accompanies a scale-out for the load.
+// The values of BrokerDecision::reason. A scale-out because of the load uses Resource::reason instead.
 namespace broker_reason {
-// These accompany a decision to scale.
+// With these reasons, the cluster is scaled.
 inline constexpr std::string_view kFewerBrokersSuffice = "FewerBrokersDo";
 inline constexpr std::string_view kBelowMinBrokers = "MinBrokers";
 inline constexpr std::string_view kAboveMaxBrokers = "MaxBrokers";
@@ -80,8 +85,9 @@ struct BrokerDecision {
   int32_t needed = 0;  // The number of brokers that the load needs, even if that exceeds maxBrokers.
   std::string reason;
   std::string note;  // Explains the decision with the measured figures.
-  // Set if the cluster should scale. Its `time_ms` is left to the caller. In a scale-out for space, its figures are the
-  // percentage of the fullest disk. In one for the load, they are the bytes per second that the cluster can serve.
+  // Set if the cluster should scale. The caller must fill in its `time_ms`. If the cluster grows for lack of
+  // disk space, `measured` and `predicted` are the usage of the fullest disk in percent. If it grows because
+  // of the load, they are the bytes per second that the cluster can serve.
   std::optional<api::ScalingChange> change = {};
 };
 
@@ -99,8 +105,10 @@ struct BrokerScalingState {
   std::optional<int64_t> last_ms;  // The time of the previous observation.
   int64_t complete_ms = 0;         // The last time at which every broker had a reading.
   int32_t brokers = 0;             // The desired number of brokers in the previous observation.
-  int64_t steady_since_ms = 0;  // Since then, that number has stayed the same, and the load has been known.
-  int64_t moving_ms = 0;        // The last time at which BrokerObservation::moving was true.
+  // The time since which the desired number of brokers has not changed, and the load has been measured
+  // without a gap.
+  int64_t steady_since_ms = 0;
+  int64_t moving_ms = 0;  // The last time at which BrokerObservation::moving was true.
 };
 
 // Returns the decision for `observed` and updates `state`. Call it for every observation, in chronological order.

@@ -55,19 +55,22 @@ std::vector<BrokerZone> ResizedZones(std::vector<BrokerZone> zones, int32_t brok
   return zones;
 }
 
-// A zone without a name stands for the whole cluster.
+// Returns the zones that are evaluated separately. A single zone without a name stands for the whole cluster.
 std::vector<BrokerZone> SeparateZones(const ClusterShape& shape) {
   std::vector<BrokerZone> zones = ResizedZones(shape.zones, shape.brokers);
-  // Until every zone has a broker, a new broker opens a zone and can relieve all others.
+  // While some zone has no broker, the next broker goes there and can take load from all other zones. The
+  // cluster is then evaluated as a whole.
   if (zones.empty() || std::ranges::count(zones, 0, &BrokerZone::brokers) > 0) return {{"", shape.brokers}};
   return zones;
 }
 
-// Returns the demand at which the brokers that survive a loss would just be saturated by `busy`.
+// Returns the number of brokers that lets the cluster carry the total saturation `busy` after the failure of
+// one broker, or of one zone if there are several.
 double DemandWithRoom(double busy, const ClusterShape& shape, int32_t zones) {
   if (shape.max_replication_factor < 2) return 0;  // No other broker could take over.
   const double brokers = zones > 1 ? busy * zones / (zones - 1) : busy + 1;
-  return brokers * (1 + kLoadTolerance);  // The tolerance must not use up this room.
+  // Callers allow the demand to exceed the cluster's size by the tolerance. Compensate for that.
+  return brokers * (1 + kLoadTolerance);
 }
 
 std::optional<Usage> UsageOf(const Resource& resource, const BrokerTargets& targets,
@@ -100,7 +103,8 @@ std::optional<Usage> UsageOf(const Resource& resource, const BrokerTargets& targ
     usage.zone = zone.name;
   }
   if (usage.reporting == 0) return std::nullopt;
-  // The room is a property of the whole cluster, so it is converted to the size of the busiest zone.
+  // The spare capacity for a failure is computed for the whole cluster. Scale it, so that it can be compared
+  // with usage.brokers.
   const double with_room = DemandWithRoom(total, shape, count) * usage.brokers / std::max(shape.brokers, 1);
   usage.lacks_room = resource.saturates && with_room > usage.demand;
   if (usage.lacks_room) usage.demand = with_room;

@@ -15,7 +15,8 @@ namespace dohle::reconcile::autoscaling {
 
 // The share of the time for which a broker's processor and disk should be busy at most.
 inline constexpr double kBusyTarget = 0.7;
-// A load may exceed its target by this fraction, and a scale-in must leave it this far below.
+// A load may exceed its target by this fraction before the cluster grows. After a scale-in, the load must be
+// at least this fraction below its target.
 inline constexpr double kLoadTolerance = 0.1;
 
 // The targets of the spec. They apply in addition to kBusyTarget, and a value of 0 is disabled.
@@ -45,15 +46,15 @@ struct ClusterShape {
   int32_t brokers = 0;  // The desired number of brokers.
   // The largest replication factor that must be preserved. The load never scales the cluster below it.
   int32_t max_replication_factor = 1;
-  // The zones, in the order in which they get new brokers. Each is evaluated separately, because its replicas cannot
-  // move to another one. It is empty if the cluster is evaluated as a whole. The sizes need not add up to `brokers`
-  // while the cluster scales.
+  // The zones, in the order in which they get new brokers. The load of each zone is evaluated separately,
+  // because its replicas cannot move to another zone. The list is empty if the cluster is evaluated as a
+  // whole. While the cluster scales, the sizes of the zones need not add up to `brokers`.
   std::vector<BrokerZone> zones = {};
   // If `zones` is empty, a scale-out rounds the number of brokers up to a multiple of this positive value.
   int32_t step = 1;
 };
 
-// A figure that can limit a broker.
+// A resource that can limit a broker, such as its CPU or its disk space. This is not a Kubernetes resource.
 struct Resource {
   std::string_view reason;  // The reason of a decision that it causes.
   std::string_view metric;  // The value of the label "metric" in the autoscaler's metrics.
@@ -71,17 +72,22 @@ inline constexpr std::string_view kSpaceReason = "Disk";
 struct Usage {
   const Resource* resource = nullptr;  // Never null.
   double target = 0;
-  // The demand of the busiest zone times the number of zones. For a resource that saturates, it includes room for the
-  // loss of a broker or a zone.
+  // The number of brokers that the load needs. It is the demand of the zone with the highest load per broker,
+  // times the number of zones. If the resource can saturate, the value is at least high enough for the
+  // remaining brokers to take over when a broker or a zone fails.
   double demand = 0;
-  // The demand of the zone with the largest sum, without that room. The data of a zone cannot move to a smaller one.
+  // Like `demand`, but for the zone with the largest total load, and without spare capacity for a failure. It
+  // limits a scale-in, because each remaining zone must still be able to hold its own data.
   double even_demand = 0;
-  // The size with which `demand` must be compared. It differs from the number of brokers if the zones are uneven.
+  // The number of brokers with which `demand` must be compared. It is the size of the busiest zone times the
+  // number of zones, so it differs from the real number if the zones have different sizes.
   int32_t brokers = 0;
-  double mean = 0, busiest = 0;  // The mean measurement in that zone, and the highest one of any broker.
-  std::string zone;              // The name of that zone, or "".
-  int32_t reporting = 0;         // The number of brokers in the whole cluster that have a measurement.
-  bool lacks_room = false;       // True if the room for a loss, and not the target, determines `demand`.
+  // The mean measurement in the busiest zone, and the highest measurement of any broker.
+  double mean = 0, busiest = 0;
+  std::string zone;       // The name of the busiest zone, or "".
+  int32_t reporting = 0;  // The number of brokers in the whole cluster that have a measurement.
+  // True if the spare capacity for a failure, and not the target, determines `demand`.
+  bool lacks_room = false;
 };
 
 // Returns the use of each resource that has a target and that some broker has measured, except for the disks' space.
@@ -92,7 +98,8 @@ std::vector<Usage> ActivityOf(const BrokerTargets& targets, const ClusterShape& 
 std::optional<Usage> SpaceOf(const BrokerTargets& targets, const ClusterShape& shape,
                              const std::vector<BrokerReading>& readings);
 
-// Returns the smallest size that meets `demand` in every zone. If that is a scale-out, it is a whole step.
+// Returns the smallest number of brokers that meets `demand` in every zone. For a scale-out, the result is
+// rounded up as ClusterShape::step describes.
 int32_t BrokersFor(double demand, const ClusterShape& shape);
 
 // Returns a sentence such as "The average CPU usage of the brokers is 80 %, and the target is 50 %."

@@ -9,14 +9,15 @@
 
 namespace dohle::reconcile::autoscaling {
 
-// Describes the evidence of one measurement. The outcome is kPending if it proves nothing, for example because the load
-// has ended.
+// The result of checking one measurement. The outcome is kPending if the measurement proves nothing, for
+// example because the load has ended.
 struct GrowthEffect {
   api::ScalingOutcome outcome = api::ScalingOutcome::kPending;
   std::string finding = {};  // A clause with the measured figure, such as "the group reads 30 records/s".
 };
 
-// Checks a growth that was to lower the bytes per second of the busiest partition. `target` is the target for them.
+// Checks a growth whose purpose was to lower the produce rate of the busiest partition. `target` is the
+// Topic's target for each partition, in bytes per second.
 GrowthEffect EffectOnPartitions(const api::ScalingChange& change, const TopicLoad& bytes, double target);
 
 // Checks a growth that was to raise the records per second that `group` reads.

@@ -14,9 +14,11 @@ constexpr int64_t kCapacityWindowMs =
     15'000;  // A shorter peak of the traffic may be an error of the measurement.
 constexpr int64_t kDiskLimitMemoryMs = 24 * 3'600'000;
 constexpr double kReplayMemoryMs = 600'000;
-// The share of the writes may fall by this factor before reads are discounted, because it always fluctuates.
+// The share of the writes in the client traffic always fluctuates. Reads count as a backlog only if that
+// share has fallen below its usual value by this factor.
 constexpr double kWriteShareMargin = 1.25;
-// These two keep the share meaningful in a cluster that is idle or only read.
+// These two lower bounds keep the share of the writes meaningful if the cluster is idle or has only
+// consumers.
 constexpr double kIdleBytesPerSecond = 1000, kMinWriteShare = 0.02;
 
 }  // namespace

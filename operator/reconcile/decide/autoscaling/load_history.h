@@ -1,12 +1,14 @@
 // Estimates from the recent measurements of a cluster how much load will last. The logic is pure, and the class is not
 // thread-safe. cluster_load.h defines the terms "load" and "demand".
 //
-// Three things make a measurement a bad guide, and the history corrects them:
-// - Copies of replicas keep the brokers busy. Meanwhile, the demand follows from the client traffic.
-// - Consumers that read a backlog use all capacity that they find, and then stop. Reads therefore count only in their
-//   usual proportion to the writes, which adapts within about ten minutes.
-// - Saturated brokers hide the demand, and afterwards the producers send what they have queued. Only the mean since the
-//   saturation began is certain not to exceed the real demand.
+// A measurement can misrepresent the lasting demand in three situations, which the history corrects:
+// - While replicas are being copied, the brokers are busier than the clients alone would make them. The
+//   demand is then derived from the client traffic.
+// - Consumers that read a backlog use all the capacity that they find, and then stop. Reads therefore count
+//   only in their usual proportion to the writes. That proportion adapts within about ten minutes.
+// - Saturated brokers show less than the real demand, and afterwards they show more, because the producers
+//   send what they have queued. The history therefore tracks the mean since the saturation began, which
+//   cannot exceed the real demand.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +35,7 @@ class LoadHistory {
 
   // Returns the resource with the highest load in the latest measurement. Add() must have been called.
   const Usage& usage() const { return usage_; }
-  // Returns the last such value that was above its target, or else the latest one.
+  // Returns the last value of usage() that was above its target. If there has been none, returns usage().
   const Usage& last_overload() const { return last_overload_ ? *last_overload_ : usage_; }
   // Returns true if the latest measurement was discounted because consumers read far more than usual.
   bool has_replay() const { return lasting_share_ < 1; }
@@ -50,14 +52,17 @@ class LoadHistory {
   };
   const std::optional<Saturation>& saturation() const { return saturation_; }
 
-  // Returns the demand that the client traffic has if a disk is the limit, or 0 if no disk was saturated in the last
-  // day. A cloud volume reports almost no saturation until it reaches its quota, so only that experience reveals the limit.
+  // Returns the number of brokers whose disks are needed for `traffic` bytes per second, based on the traffic
+  // at which the disks were last saturated. Returns 0 if they were not saturated during the last day. A cloud
+  // volume reports almost no saturation until it reaches its throughput quota, so only an earlier saturation
+  // reveals its limit.
   double DiskDemand(double traffic) const;
 
  private:
   struct DiskLimit {
-    double bytes_per_second = 0;  // The most client traffic that a broker has served since then.
-    int64_t time_ms = 0;          // The last time at which the disks were saturated.
+    // The highest client traffic per broker since the disks were first saturated.
+    double bytes_per_second = 0;
+    int64_t time_ms = 0;  // The last time at which the disks were saturated.
   };
 
   double LastingShare(double bytes_in, double bytes_out, int64_t passed_ms);

@@ -29,7 +29,7 @@ struct GrowthThreshold {
   double factor;
 };
 constexpr std::array<GrowthThreshold, 2> kGrowthThresholds = {{{60'000, 1.1}, {30'000, 2.0}}};
-// A group must lack partitions for this long.
+// A consumer group causes a growth only after it has lacked partitions for this long.
 constexpr int64_t kShortageMs = 20'000;
 constexpr int64_t kMaxPostponementMs = 900'000;
 // The measurements must agree for these times before a growth counts as a success or as a failure.
@@ -42,7 +42,8 @@ constexpr int64_t kAdviceHoldMs = 30'000;
 constexpr double kMaxNeededPartitions = 1e6;
 constexpr size_t kMaxGroupIdBytesInNote = 200;
 
-// An exceeded target. If `load` is set, more partitions would help, and `decision` has the measurement and the need.
+// Describes a target that is exceeded. `load` is set if more partitions would help. `decision` then states
+// the measurement and the number of partitions that are needed.
 struct Overload {
   PartitionDecision decision;
   std::optional<TopicLoad> load = {};
@@ -106,7 +107,8 @@ void ReviewLastGrowth(const PartitionLimits& limits, const PartitionObservation&
     RecordEffect(effect, *state.last_change);
 }
 
-// Returns the decision that keeps the topic from growing again after `change`, unless that growth has helped.
+// If the growth `change` is not known to have helped, returns a decision that keeps the topic from growing
+// again. Returns nothing if `change` is null or has helped.
 std::optional<Overload> AwaitSuccessOf(const api::ScalingChange* change, int32_t needed,
                                        std::string_view advice) {
   if (change == nullptr || change->outcome == api::ScalingOutcome::kHelped) return std::nullopt;
@@ -181,7 +183,8 @@ void TrackGroups(const PartitionObservation& observed, PartitionScalingState& st
   }
 }
 
-// Decides for a group that has a consumer for each partition, and falls behind. `behind` states that with figures.
+// Decides whether to add partitions for a group that falls behind although it has a consumer for each
+// partition. `behind` is a text that describes its lag.
 std::optional<Overload> FindShortage(const PartitionScalingState& state, const GroupLag& group,
                                      int32_t needed, const std::string& behind) {
   const PartitionScalingState::Group& tracked = state.groups.at(group.group);
@@ -290,9 +293,9 @@ PartitionDecision RefuseForKeys(const PartitionObservation& observed, PartitionD
       "the order of keys.");
 }
 
-// A backlog stays in the old partitions, and after a growth the default assignor gives those to fewer consumers than
-// before. Returns a group that would therefore need longer to catch up, because nothing suggests that it will get more
-// consumers.
+// Returns a consumer group that would need longer to catch up if the topic grew now, or null. A backlog stays
+// in the old partitions, and after a growth the default assignor gives those to fewer consumers than before.
+// That slows down a group with a backlog, unless there are signs that it will get more consumers.
 const GroupLag* FindHarmedGroup(const PartitionObservation& observed, const PartitionScalingState& state) {
   for (const GroupLag& group : GroupsOf(observed)) {
     const bool gets_consumers = group.members > observed.partitions ||
@@ -393,7 +396,8 @@ std::optional<PartitionDecision> DecideForOverloads(const PartitionLimits& limit
     if (found && (!worst || rank(*found) > rank(*worst))) worst = std::move(found);
   }
   if (!worst) return std::nullopt;
-  // Until the producers use the new partitions, the old ones seem to be hot, and further consumers seem to be useless.
+  // Until the producers write to the partitions of the last growth, the old partitions seem to be hot and
+  // further consumers seem to be useless. Report the unused partitions instead of such a misleading cause.
   if (worst->decision.reason != partition_reason::kStuck && AwaitsProducers(observed, state))
     return AskForProducers(*state.last_change);
   if (!worst->load) return std::move(worst->decision);
@@ -402,7 +406,9 @@ std::optional<PartitionDecision> DecideForOverloads(const PartitionLimits& limit
   return decision;
 }
 
-// Returns the decision to report. It keeps its figures while its meaning stays the same, and outlasts a short gap in its cause.
+// Returns the decision to report, which changes less often than the raw `decision`. While the decisions mean
+// the same, the earlier one is kept with its figures. It is also kept for a short time after the overload has
+// ended.
 PartitionDecision HoldDecision(const PartitionLimits& limits, const PartitionObservation& observed,
                                std::optional<PartitionDecision> decision, PartitionScalingState& state) {
   std::optional<PartitionDecision>& held = state.held;
@@ -416,7 +422,8 @@ PartitionDecision HoldDecision(const PartitionLimits& limits, const PartitionObs
     state.held_ms = observed.time_ms;
     return decision->growth ? *std::move(decision) : *held;
   }
-  // A produce rate that hovers around its threshold is still too high.
+  // Keep reporting the overload while the mean produce rate is above the target, even if the rate does not
+  // stay above the higher threshold for a growth.
   const std::optional<double> rate = state.bytes.Mean(observed.time_ms - kAdviceHoldMs / 2, observed.time_ms);
   if (held && held->group.empty() && held->wanted > observed.partitions && limits.bytes_per_second > 0 &&
       rate > limits.bytes_per_second * observed.partitions)

@@ -2,10 +2,11 @@
 // plain data that belongs to one topic. Partitions cannot be removed again, so it prefers growing late to
 // growing needlessly.
 //
-// There are two causes for a growth. Producers write more than the target for a sustained time, or the verdict on a
-// consumer group is that it falls behind for lack of partitions. The decider then predicts the load of the busiest
-// partition and of the busiest consumers (partition_load.h), and grows only if that improves. It does not grow again for
-// the same cause until it has seen that the last growth helped (growth_effect.h).
+// A topic grows for one of two causes. Either producers have exceeded the target rate for a sustained time,
+// or a consumer group falls behind because it has too few partitions. The decider then predicts the load of
+// the busiest partition and of the busiest consumers (partition_load.h), and adds partitions only if that
+// would improve. It does not add more for the same cause until it has seen that the last growth helped
+// (growth_effect.h).
 #pragma once
 
 #include <cstdint>
@@ -34,7 +35,8 @@ struct PartitionLimits {
   // With kStrict, the topic grows only if it is known to have no record with a key, because adding partitions
   // changes the partition of a key.
   api::KeyOrder key_order = api::KeyOrder::kStrict;
-  // If true, the brokers keep the order of the keys, so `key_order` has no effect. The topic grows by whole factors.
+  // If true, the Topic has spec.preserveKeyOrder, so the brokers keep the order of the keys and `key_order`
+  // has no effect. The new partition count must then be a multiple of the old one.
   bool preserves_key_order = false;
   int32_t approved_partitions = 0;  // Up to this number, PartitionObservation::obstacle has no effect.
   bool dry_run = false;             // If true, a growth is only described in the decision's note.
@@ -54,7 +56,8 @@ struct PartitionObservation {
   int32_t max_partitions_that_fit = INT32_MAX;
   // The consumer groups according to the latest measurement of lag, or nullopt if there is no recent one.
   std::optional<std::vector<GroupLag>> groups;
-  // Set if growth could stop an application. Finding that out is expensive, so see WouldGrow().
+  // Set if adding partitions could stop an application. Finding that out is expensive, so the caller should
+  // do it only if WouldGrow() returns true.
   std::optional<kafka::GrowthObstacle> obstacle;
   // True if a broker refuses new records for lack of space. Like `obstacle`, it is only determined before a growth.
   bool has_full_volume = false;
@@ -92,7 +95,8 @@ struct PartitionDecision {
   std::string note;
   // Set if the topic should grow now. `to` is within the limits, and the caller must set `time_ms`.
   std::optional<api::ScalingChange> growth = {};
-  // Identifies the facts that `note` names apart from its figures, such as a partition or an obstacle.
+  // Identifies what `note` is about, such as a partition or an obstacle, without the measured figures. A
+  // different subject means that the note must be replaced.
   std::string subject = {};
   std::string group = {};  // The consumer group whose lag causes the decision, if there is one.
 };
@@ -108,23 +112,27 @@ struct PartitionScalingState {
   int64_t last_ms = -1;
   struct Group {
     int32_t members = 0;
-    bool lacks_members = false;             // True if the group needs more consumers than `members`.
-    bool gets_members = false;              // True if it has ever got further members when it needed them.
-    std::optional<int64_t> short_since_ms;  // Since then, it has fallen behind for lack of partitions.
+    bool lacks_members = false;  // True if the group needs more consumers than `members`.
+    bool gets_members = false;   // True if it has ever got further members when it needed them.
+    // The time since which the group has been falling behind for lack of partitions.
+    std::optional<int64_t> short_since_ms;
   };
   std::map<std::string, Group> groups;
-  // A growth for the produce rate that waits until a group has worked off its backlog.
+  // A growth that the produce rate calls for, but that is postponed until a consumer group has caught up,
+  // because it would slow that group down.
   struct Postponed {
     PartitionDecision decision;
     TopicLoad load;
     int64_t time_ms = 0;  // The last time at which the rate called for it.
   };
   std::optional<Postponed> postponed;
-  // The outcome of `last_change` that all measurements since `evidence_since_ms` have suggested, and whether its new
-  // partitions were still unused in them.
+  // The current evidence about `last_change`. The first element is the outcome that the measurements suggest,
+  // and the second is true if the new partitions are still unused. Both have stayed the same since
+  // `evidence_since_ms`.
   std::pair<api::ScalingOutcome, bool> evidence = {api::ScalingOutcome::kPending, false};
   int64_t evidence_since_ms = 0;
-  // The last decision that found a target exceeded. It outlasts its cause briefly, so that the status does not flap.
+  // The last decision that found a target exceeded. It is still reported for a short time after the load has
+  // dropped, so that the status does not flap.
   std::optional<PartitionDecision> held;
   int64_t held_ms = 0;
 };
@@ -133,8 +141,8 @@ struct PartitionScalingState {
 // application.
 bool IsSafeToGrow(const PartitionLimits& limits, const PartitionObservation& observed);
 
-// Returns true if DecidePartitions() would decide to grow, apart from a dry run. Only then does
-// PartitionObservation::obstacle matter.
+// Returns true if DecidePartitions() would decide to add partitions, ignoring PartitionLimits::dry_run. The
+// caller needs to determine PartitionObservation::obstacle only in that case.
 bool WouldGrow(PartitionLimits limits, const PartitionObservation& observed, PartitionScalingState state);
 
 // Turns a decision to grow into one that reports `obstacle`.

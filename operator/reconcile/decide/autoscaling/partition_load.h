@@ -18,8 +18,8 @@ struct TopicLoad {
   double total = 0, busiest = 0;  // The loads of all partitions and of the busiest one.
   int32_t busiest_partition = 0;
 
-  // Returns the part of the busiest partition's load that exceeds the load of the others. It is attributed to one key,
-  // so no growth divides it.
+  // Returns the amount by which the busiest partition's load exceeds the mean of the other partitions. That
+  // excess is assumed to come from a single key, so adding partitions does not divide it.
   double Indivisible() const;
   // Returns the load that the topic would have with `count` partitions.
   TopicLoad With(int32_t count) const;
@@ -55,13 +55,19 @@ struct GroupLag {
   bool is_about_topic = true;
   // True if the group does not use all partitions yet, because some are withheld to keep the order of keys.
   bool waits = false;
-  int32_t written_partitions = INT32_MAX;  // The partitions from this index on have never had a record.
+  // The number of leading partitions that have had records. All partitions from this index on have always
+  // been empty.
+  int32_t written_partitions = INT32_MAX;
 };
 
-// Returns the number of partitions to grow to, or nothing if no number up to `most` is worth a growth. The result is a
-// multiple of `step`, at most doubles the topic, and relieves its busiest partition. It is as close to `needed` as it
-// can be without giving the busiest consumer of a group more than it has now or can handle. A number that all groups
-// can share evenly is preferred.
+// Returns the number of partitions to grow to, or nothing if no number up to `most` would help. The result
+// meets these conditions:
+// - It is a multiple of `step`, and at most twice the current number.
+// - It relieves the busiest partition.
+// - It gives the busiest consumer of a group no more load than now, unless that consumer can handle more.
+//
+// Among such numbers, the function prefers those that every group can divide evenly among its members. It
+// then chooses the one closest to `needed`, but aims to add at least half of the current number.
 std::optional<int32_t> ChoosePartitionCount(const TopicLoad& load, int32_t needed, int32_t most, int32_t step,
                                             std::span<const GroupLag> groups);
 

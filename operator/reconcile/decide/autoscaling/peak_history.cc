@@ -6,7 +6,8 @@
 namespace dohle::reconcile::autoscaling {
 namespace {
 
-// Keeping brokers for a rarer peak would cost more than the short overload at its beginning.
+// These limit the time between two peaks that count as recurring. Keeping brokers for a rarer peak would cost
+// more than the short overload at its beginning.
 constexpr int64_t kRelatedPauses = 8, kMaxRelatedMs = 24 * 3'600'000;
 
 }  // namespace

@@ -1,8 +1,9 @@
 // Remembers the peaks of a demand, and recognises those that recur. Times may come from any monotonic clock. This class
 // is not thread-safe.
 //
-// A peak recurs if the demand reaches a level again after it has stayed below that level for a *pause*. A cluster that
-// had shrunk in that pause would have to grow again, so the history expects a further peak of the same height.
+// A peak recurs if the demand reaches a level again after it has stayed below that level for the time
+// `pause_ms`, which is the autoscaler's delay before a scale-in. A cluster that had shrunk during that pause
+// would have to grow again. The history therefore expects a further peak of the same height.
 #pragma once
 
 #include <cstdint>
@@ -20,12 +21,13 @@ struct RecurringPeak {
 
 class PeakHistory {
  public:
-  // Adds a demand. Calls must be in chronological order. `pause_ms` must not be negative. Two peaks are related if they
-  // are at most eight pauses and at most a day apart.
+  // Records the demand at `time_ms`. Calls must be in chronological order, and `pause_ms` must not be
+  // negative. A peak counts as a repetition of an earlier one only if they are at most eight times `pause_ms`
+  // and at most a day apart.
   void Add(int64_t time_ms, double demand, int64_t pause_ms);
 
-  // Returns the largest demand since `time_ms`, rounded up to a tenth, or 0 if there was none. It covers at least the
-  // last pause.
+  // Returns the largest demand since `time_ms`, rounded up to a tenth, or 0 if there was none. The history
+  // reaches back at least the `pause_ms` of the last call to Add().
   double MaxSince(int64_t time_ms) const;
 
   // Returns the highest peak that is still expected.
@@ -40,9 +42,12 @@ class PeakHistory {
   };
   void Expect(const RecurringPeak& peak);
 
-  // The demands decrease from front to back. Their rounding limits the history to ten entries for each broker.
+  // Each entry is the highest demand since its time, so the demands decrease from front to back. They are
+  // rounded to tenths, which limits the history to ten entries for each broker.
   std::deque<Entry> entries_;
-  std::vector<RecurringPeak> recurring_;  // None of them is both lower and shorter-lived than another.
+  // The expected peaks. A peak is dropped if another one is at least as high and is expected for at least as
+  // long.
+  std::vector<RecurringPeak> recurring_;
 };
 
 }  // namespace dohle::reconcile::autoscaling

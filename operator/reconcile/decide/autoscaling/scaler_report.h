@@ -29,7 +29,8 @@ struct ScalerReport {
 // Reports by the key of the Kafka cluster (see KafkaKey()) and the topic, which is empty for a Cluster.
 using ScalerReports = std::map<std::pair<std::string, std::string>, ScalerReport>;
 
-// Returns the report for a Cluster. It has the inputs that some broker has measured, as the mean of the busiest zone.
+// Returns the report for a Cluster. It has an input for each resource that some broker has measured, whose
+// value is the mean in the busiest zone.
 ScalerReport BrokerReport(const BrokerLimits& limits, const BrokerObservation& observed,
                           const BrokerDecision& decision);
 
