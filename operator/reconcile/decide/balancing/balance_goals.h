@@ -42,20 +42,22 @@ struct BalanceGoals {
   // The caller takes the value from BalanceHistory::settled(). If it is true, the replicas in `moved` may
   // move again to even out client traffic or to spread leaders.
   bool moves_settled = false;
-  // The planner starts from these moves where they are still possible. A half-finished balance looks uneven
-  // in new ways, and planning it from scratch would copy more data than finishing it. The moves are ignored
-  // if `load` is false.
+  // The moves of the previous plan. The planner starts from those that are still possible. A half-finished
+  // rebalance looks uneven in new ways, and planning it from scratch would copy more data than finishing it.
+  // The moves are ignored if `load` is false.
   PendingMoves pending;
-  // If true, and at least kMinFollowedMoves of `pending` are still possible, the planner seeks no further moves for
-  // load. That search is nearly all of its work in a large cluster. The hard goals still apply.
+  // If true, the planner skips the search for further moves that even out load, provided that at least
+  // kMinFollowedMoves of `pending` are still possible. In a large cluster, that search is nearly all of the
+  // planner's work. The hard goals still apply.
   bool follow_pending = false;
   // The number of concurrent copies if the spec sets none. Only PlanBalance() reads it.
   int32_t copy_window = kInitialCopyWindow;
   // If true, only replication factors are changed, and all other goals are ignored.
   bool only_factors = false;
-  // If true, the drained brokers will return, and all other goals are ignored. They are drained as far as
-  // possible. A replica stays if all other available brokers already have one, and it may move to a rack that
-  // has one, unless Topology::keeps_racks is set.
+  // If true, the drained brokers are emptied only temporarily, to replace their volumes, and all other goals
+  // are ignored. They are drained as far as possible. A replica stays if all other available brokers already
+  // have that partition. It may move to a rack that already has a replica, unless Topology::keeps_racks is
+  // set.
   bool temporary_drain = false;
   bool load = true;  // If false, only the hard goals apply: replication factors, drains, racks and disks.
   // Explains why moves for load must wait for a maintenance window, or is empty if they may start. Only
@@ -68,7 +70,8 @@ struct BalanceGoals {
   double negligible_bytes_per_second = 8 << 10;
 };
 
-// A plan with fewer remaining moves is completed in every pass, so that it ends with a balanced cluster.
+// If fewer moves than this are pending, the planner searches for further moves in every pass despite
+// BalanceGoals::follow_pending, so that the cluster ends up balanced.
 inline constexpr size_t kMinFollowedMoves = 1000;
 
 // A load that is outside the tolerance is brought within this fraction of the tolerance, so that a small
@@ -79,10 +82,11 @@ inline constexpr double kDiskLimit = 0.85;  // The highest disk usage after all 
 // The highest disk usage during the moves, while outgoing replicas still occupy space.
 inline constexpr double kDiskLimitMoving = 0.95;
 
-// Returns the number of bytes that must always stay free on a disk of `disk_bytes`. This is the only disk
-// limit for moves that the user requested, which are drains and changes of the replication factor. On a volume of
-// at least 640 MiB, it is a fifth more than the reserve in which a broker refuses the records of producers
-// (lib/kafka/volume_reserve.h).
+// Returns the number of bytes that must always stay free on a disk of `disk_bytes`. Drains and changes of the
+// replication factor are requested by the user, so they obey only this limit and not kDiskLimit.
+//
+// A broker refuses the records of producers when its free space falls to a reserve
+// (lib/kafka/volume_reserve.h). On a volume of at least 640 MiB, the result is 20% more than that reserve.
 inline double MinFreeBytes(double disk_bytes) {
   return 1.2 * std::min(0.05 * disk_bytes, 1024.0 * 1024 * 1024);
 }

@@ -9,7 +9,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// The window of a cluster with up to this many brokers does not grow.
+// In a cluster with up to this many brokers, the number of concurrent copies never rises above
+// kInitialCopyWindow.
 constexpr int32_t kBrokersOfSmallCluster = 4;
 constexpr int32_t kCopiesPerFurtherBroker = 50;
 
@@ -37,7 +38,8 @@ void BalanceHistory::Observe(const Topology& topology, const BalanceGoals& goals
   drained_ = goals.drained;
   copies_ += CountStartedCopies(topology, requested_);
   requested_.clear();
-  // The reconciliation of a large cluster can take longer than kBalanceSettledMs.
+  // Reset the window only if no copies were running. In a large cluster, one pass can take longer than
+  // kBalanceSettledMs, so settled() can be true in the middle of a rebalance.
   if (other_brokers || (settled() && copies_ == 0)) {
     copies_ = 0;
     copy_window_ = kInitialCopyWindow;

@@ -17,10 +17,11 @@
 namespace dohle::reconcile {
 
 inline constexpr int64_t kBalanceHistoryRetentionMs = 3'600'000;
-// A balance has settled when nothing has been copied for this long. The gaps between its waves are much
-// shorter.
+// A rebalance counts as finished when nothing has been copied for this long. The gaps between its batches of
+// moves are much shorter.
 inline constexpr int64_t kBalanceSettledMs = 30'000;
-// A long balance reacts to changed loads after at most this time.
+// During a long rebalance, the planner searches for further moves at this interval, so that it reacts to
+// changed loads.
 inline constexpr int64_t kBalanceSearchIntervalMs = 300'000;
 
 class BalanceHistory {
@@ -37,11 +38,13 @@ class BalanceHistory {
   const MovedReplicas& moved() const { return moved_; }
   // Returns the value for BalanceGoals::moves_settled as of the last call to Observe().
   bool settled() const { return seen_ms_ - active_ms_ >= kBalanceSettledMs; }
-  // Returns the value for BalanceGoals::follow_pending as of that call. It is true while the moves make progress,
-  // except once in every kBalanceSearchIntervalMs.
+  // Returns the value for BalanceGoals::follow_pending as of the last call to Observe(). It is true while the
+  // pending moves make progress, except for one pass in every kBalanceSearchIntervalMs.
   bool follows_pending() const { return searched_ms_ != seen_ms_; }
-  // Returns the value for BalanceGoals::copy_window as of that call. As in TCP's slow start, each finished copy widens
-  // the window by one, up to a limit that grows with the brokers. Each sign of overload halves it.
+  // Returns the value for BalanceGoals::copy_window, the number of concurrent copies, as of the last call to
+  // Observe(). As in TCP's slow start, each finished copy raises it by one, up to a limit that grows with the
+  // number of brokers. It is halved if a broker is fenced or does not respond, or if the quorum has elected a
+  // new leader.
   int32_t copy_window() const { return copy_window_; }
 
  private:

@@ -35,8 +35,8 @@ size_t CountBrokers(const Topology& topology) {
   return ids.size();
 }
 
-// Returns why loads cannot be compared at the moment, or "". Replicas that were moved while a broker is away
-// would be moved again when it is back.
+// Returns why the loads of the brokers cannot be balanced at the moment, or "". For example, replicas that
+// are balanced while a broker is down would have to move again when it is back.
 std::string LoadWaitReason(const Topology& topology, const Placement& placement) {
   if (placement.first_unregistered() != kNoNode)
     return fmt::format("balancing waits until broker {} has registered",
@@ -67,7 +67,8 @@ bool AllReplicasOnUsableBrokers(const Placement& placement) {
                       [](const PlacedBroker& b) { return !b.usable && b.load[Of(Load::kReplicas)] > 0; });
 }
 
-// Replicas move first, because the goals of higher rank can then often be met by choosing leaders alone.
+// Move replicas first. The more important goals, traffic and the spread of leaders, can then often be met
+// just by choosing other leaders.
 void BalanceLoad(const BalanceGoals& goals, Placement& placement) {
   const LoadBands limits(placement, goals, goals.tolerance);
   const LoadBands aims(placement, goals, goals.tolerance * kBalanceAim);
@@ -88,8 +89,9 @@ std::string BalanceLoadOrWait(const Topology& topology, const BalanceGoals& goal
     BalanceLoad(goals, placement);
     return "";
   }
-  // An imbalance that is seen without the traffic may be the result of an earlier balance. The trial only
-  // finds out whether the wait is worth reporting.
+  // The traffic is not measured yet. An earlier plan may have made the replicas uneven on purpose, to even
+  // out the traffic, so nothing is moved now. The trial run only finds out whether there is an imbalance, and
+  // thus whether the wait is worth reporting.
   Placement trial = placement;
   BalanceLoad(goals, trial);
   if (trial.changes() == placement.changes()) return "";
@@ -173,8 +175,9 @@ void SortMoves(std::vector<BalanceMove>& moves) {
 // Converts the differences between a placement and the topology into moves.
 void FillPlan(const Topology& topology, const Placement& placement, BalancePlan& plan) {
   for (uint32_t p = 0; p < topology.partitions.size(); ++p) {
-    // The replicas and the reassignments come from separate requests. If the replicas do not include the
-    // new ones, the placement lacks them too, and a move would lower the replication factor.
+    // The replicas and the reassignments come from separate requests, so the replica list may not include the
+    // new replicas yet. Skip such a partition. Its placement lacks those replicas too, so a move would lower
+    // the replication factor.
     const PartitionInfo& info = topology.partitions[p];
     if (std::ranges::any_of(info.adding, [&](NodeId id) { return !Has(info.replicas, id); })) continue;
     BalanceMove move = MoveOf(topology, placement, p);
@@ -192,7 +195,7 @@ bool HasDuplicate(const Replicas& replicas) {
   return std::ranges::any_of(replicas, [&](NodeId id) { return std::ranges::count(replicas, id) > 1; });
 }
 
-// Verifies what every goal must preserve, whatever the topology reports.
+// Checks the invariants that every move must satisfy, even if the topology is inconsistent.
 void CheckMove(const Topology& topology, const BalanceGoals& goals, const Placement& placement,
                const BalanceMove& move) {
   const PartitionInfo& info = topology.partitions[move.partition];

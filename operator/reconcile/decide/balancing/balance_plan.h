@@ -19,8 +19,10 @@
 //
 // The rack goal and the load goals wait until all desired brokers are registered. The load goals also wait
 // while one of those brokers is down or cordoned, and until sizes and traffic have been measured. A replica
-// moves at most once in a plan. Goals that cannot be met are reported in `blocks`, and moves that depend on
-// them are not started: a running broker is drained completely or not at all, unless
+// moves at most once in a plan.
+//
+// Goals that cannot be met are reported in `blocks`, and the moves that depend on them are not started. In
+// particular, a running broker is drained either completely or not at all, unless
 // BalanceGoals::temporary_drain is set.
 //
 // The planner treats reassignments in progress as complete, and a plan contains only the differences from

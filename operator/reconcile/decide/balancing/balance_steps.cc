@@ -70,8 +70,8 @@ class Steps {
     }
   }
 
-  // Adds the step that starts the next wave, or one that explains why it waits. `id` is the approved plan, or
-  // "".
+  // Adds the step that starts the next wave of moves, or a blocked step that explains why the wave waits.
+  // `id` is the ID of the approved plan, or "".
   void StartWave(const BalancePlan& plan, const BalanceWave& wave, const std::string& id) {
     std::string reason = BalanceSummary(plan);
     if (!id.empty()) reason += fmt::format("; plan {} is approved", id);
@@ -147,7 +147,8 @@ class Steps {
   }
 
   void AwaitWindow(const std::string& blocker) {
-    // The reason has no figures, because they would rewrite the status for as long as the plan waits.
+    // The message contains no figures. They would change in every pass and rewrite the status for as long as
+    // the plan waits.
     Wait("the load of the brokers is uneven", blocker).obstacle->kind = Obstacle::Kind::kLong;
   }
 
@@ -164,7 +165,9 @@ class Steps {
   std::vector<PlannedStep> TakeSteps() { return std::move(steps_); }
 
  private:
-  // The condition Balanced explains why balancing waits. Only a copy that does not advance is a fault.
+  // Adds a blocked step whose wait is intended, so that it is not reported as a stall. The condition Balanced
+  // already explains the wait. Callers clear `intended` while copies are running, because a copy that makes
+  // no progress is a fault.
   PlannedStep& Wait(std::string reason, std::string blocker) {
     return steps_.emplace_back(BlockedStep({"ReassignPartitions", ObjectText(cluster_), std::move(reason)},
                                            Obstacle::Intended(std::move(blocker)), Priority::kBackground));
@@ -232,7 +235,8 @@ Approved DeferUntilWindow(const Topology& topology, const BalanceGoals& goals, A
   return {.plan = PlanWithoutLoad(topology, goals), .deferred = std::move(approved.plan)};
 }
 
-// The messages have no figures, because each change would rewrite the status.
+// Returns the reason and the message for the condition Balanced. The messages contain no figures, because
+// each change would rewrite the status.
 BalanceVerdict VerdictOf(const Approved& approval, const RemainingMoves& remaining) {
   const BalancePlan& plan = approval.plan;
   if (remaining.partitions > 0) return {kReasonMovingReplicas, "Partitions are being reassigned."};
@@ -273,8 +277,9 @@ bool IsThrottled(const Topology& topology) {
                      [](const auto& topic) { return topic.second == "*" || IsOperatorList(topic.second); });
 }
 
-// Does the same as PlanThrottle() while an administrator has set the cluster-wide rate. That rate applies only to
-// the replicas that a topic lists, so the copies would otherwise run at full speed.
+// The variant of PlanThrottle() for the case that an administrator has set the cluster-wide throttle rate. A
+// rate applies only to the replicas in a topic's list of throttled replicas, so the operator must still write
+// those lists. Its copies would otherwise run at full speed.
 AlterConfigs PlanUnderForeignRate(const api::Balance& spec, const Topology& topology,
                                   const ThrottleState& throttle, const BalancePlan& plan, BalanceWave& wave,
                                   BalanceSteps* planned) {
@@ -317,11 +322,13 @@ AlterConfigs PlanThrottle(const api::Balance& spec, const Topology& topology, co
   if (copies) {
     planned->throttle = rate;
   } else if (throttle.operator_rate > 0 && IsThrottled(topology)) {
-    // Remove the topics' throttles first, because only the brokers' rate shows that the operator set them.
+    // Keep the rate until the topics' lists of throttled replicas have been removed. Only the rate shows that
+    // the operator wrote those lists.
     planned->throttle = throttle.operator_rate;
   }
   if (throttle.operator_rate <= 0) {
-    // A list has no effect without a rate, but it would take effect as soon as a user sets one.
+    // Remove leftover lists of throttled replicas. They have no effect without a rate, but would throttle
+    // again as soon as a user sets one.
     return throttle.rate_removed && !copies ? ThrottleTopics(topology, {})
                                             : ThrottleListedReplicas(topology, {}, {});
   }
@@ -345,7 +352,8 @@ ThrottleState ObserveThrottle(const std::map<std::string, std::string>& defaults
 
 BalanceGoals GoalsOf(const Membership& membership, const Topology& topology) {
   BalanceGoals goals;
-  // During a removal, only a broker that is down gets new volumes, and its replicas stay assigned to it.
+  // While brokers are being removed, volumes are replaced only on a broker that is down. That broker keeps
+  // its replicas, so it is not drained.
   goals.temporary_drain = membership.broker_replacement.node.has_value() && membership.leaving.empty();
   goals.load = membership.leaving.empty() && !goals.temporary_drain;
   for (const resources::Member& member : membership.brokers()) {
@@ -359,10 +367,12 @@ BalanceGoals GoalsOf(const Membership& membership, const Topology& topology) {
       goals.drained.push_back(id);
     }
   }
-  // A partition with two replicas in a zone that is being replaced must move both at once. It would otherwise gain a zone
-  // and lose it again.
+  // With spec.zones, wait until all leaving brokers can be drained together. If a partition has two replicas
+  // in a zone that is being replaced, both must move at once. Otherwise the partition would first gain a zone
+  // and then lose one, which Topology::keeps_racks forbids.
   if (topology.keeps_racks && goals.drained.size() < membership.leaving.size()) goals.drained.clear();
-  // The broker may only stop when no registered broker can take one of its replicas (see DrainBlocker()).
+  // Let every registered broker take replicas, because the drained broker may stop only when none of them can
+  // take another one (see DrainBlocker()).
   if (goals.temporary_drain) goals.brokers.clear();
   return goals;
 }

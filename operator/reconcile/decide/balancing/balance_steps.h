@@ -37,7 +37,8 @@ struct ThrottleState {
   double copied_produce_rate = 0;  // The result of MaxCopiedProduceRate(), or 0 if it is unknown.
   // The topics that the topic reconciler wants to copy once they are throttled (see copy_permits.h).
   std::set<std::string> requested_topics;
-  bool rate_removed = false;  // True if the operator has recorded a rate that the brokers do not have.
+  // True if the operator's record lists a throttle rate that the brokers no longer have.
+  bool rate_removed = false;
 };
 
 // Determines whether the operator or another tool has set the current throttle. `defaults` is the
@@ -63,18 +64,22 @@ struct BalanceSteps {
   ForeignThrottles foreign_throttles;
 };
 
-// Returns the balance goals for `membership`. Brokers that stay hold the replicas. Brokers that leave or get
-// new volumes are drained once they are cordoned or down. Load is balanced only while no broker needs a
-// drain. During a volume replacement, BalanceGoals::brokers is empty, so that any registered broker may take
-// the replicas. BalanceGoals::drained lacks the replaced broker until it is cordoned or down, and the goals
-// must not be passed to PlanBalance() before then.
+// Returns the balance goals for `membership`. The brokers that stay in the cluster may hold replicas. A
+// broker that is being removed, or whose volumes are being replaced, is drained once it is cordoned or down.
+// Load is balanced only while no broker needs a drain.
+//
+// During a volume replacement, BalanceGoals::brokers is empty, so that any registered broker may take the
+// replicas. The replaced broker appears in BalanceGoals::drained only once it is cordoned or down, and the
+// caller must not pass the goals to PlanBalance() before then.
 BalanceGoals GoalsOf(const Membership& membership, const Topology& topology);
 
 // Plans the balancing steps and the throttle. `goals` supplies the brokers and the replication factors, while
 // the mode, the tolerance and the limits come from the spec. If `goals` is nullopt, no move is started and
-// only the throttle is maintained. `topology` must be a complete observation. Without one, the caller must
-// skip this function and keep status.balance unchanged. For a temporary drain, `replacement_reason` explains
-// why the volumes of the drained broker are replaced, and `goals` must drain exactly one broker.
+// only the throttle is maintained.
+//
+// `topology` must be a complete observation. Without one, the caller must skip this function and keep
+// status.balance unchanged. For a temporary drain, `goals` must drain exactly one broker, and
+// `replacement_reason` explains why its volumes are replaced.
 BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topology,
                          std::optional<BalanceGoals> goals, const ThrottleState& throttle = {},
                          const std::string& replacement_reason = "");

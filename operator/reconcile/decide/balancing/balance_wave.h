@@ -27,8 +27,8 @@ struct MoveLimits {
   int32_t copies_per_broker = INT32_MAX;
 };
 
-// Returns the limits for a value of spec.balance.maxMovesInFlight. If it is unset, the limits for the whole cluster
-// follow BalanceGoals::copy_window, and those for one broker stay the same.
+// Returns the limits for a value of spec.balance.maxMovesInFlight. If that field is unset, the cluster-wide
+// limits grow with `copy_window` (see BalanceGoals::copy_window), while the limits for each broker are fixed.
 MoveLimits LimitsOf(std::optional<int32_t> max_moves_in_flight, int32_t copy_window);
 
 struct BalanceWave {
@@ -55,7 +55,7 @@ struct BalanceWave {
 // copied.
 BalanceWave NextWave(const Topology& topology, const BalancePlan& plan, const MoveLimits& limits);
 
-// Returns the topics that are being copied in TopologyAfterStart(), without the cost of a copy of the topology.
+// Returns the same as CopiedTopics(TopologyAfterStart(...)), but avoids copying the topology.
 std::set<std::string> CopiedTopicsAfterStart(const Topology& topology, const BalancePlan& plan,
                                              const BalanceWave& wave);
 

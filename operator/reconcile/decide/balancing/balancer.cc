@@ -24,7 +24,8 @@ ThrottleState ThrottleStateOf(const BalancerInput& input) {
 
 // Returns true if all brokers run and are ready, and none is about to leave, restart or get new volumes.
 bool IsStable(const BalancerInput& input) {
-  // Uploaded bytes would otherwise look like an uneven load or a full disk.
+  // Wait until it is known which bytes are already in the object store. They would otherwise look like an
+  // uneven load or a full disk.
   if (input.topology != nullptr && input.topology->droppable_unknown) return false;
   const Membership& membership = input.membership;
   if (!membership.down_zones.empty() || !membership.drain_blocker.empty()) return false;
@@ -53,7 +54,7 @@ BalanceSteps Balancer::Plan(const BalancerInput& input) {
     goals.window_blocker = input.window_blocker;
     const bool drains = !goals.drained.empty() && (goals.temporary_drain || membership.drain_blocker.empty());
     if (goals.temporary_drain && drains && membership.Find(goals.drained.front().value())->runs) {
-      // The history is left out, because the replicas have to move again when the broker is back.
+      // Plan without the history, which would keep the replicas from moving again when the broker is back.
       planned = PlanBalance(cluster, *input.topology, std::move(goals), throttle,
                             membership.broker_replacement.current.reason);
     } else if (!goals.temporary_drain && (drains || stable) && membership.brokers().size() > 1) {

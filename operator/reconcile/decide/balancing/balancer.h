@@ -34,7 +34,8 @@ struct BalancerInput {
   std::string window_blocker;                     // See BalanceGoals::window_blocker.
 };
 
-// Calls PlanBalance() with the parts of the goals that come from `history`, and records the result there.
+// Calls PlanBalance() after it has filled in the fields of `goals` that come from `history`. It then records
+// the planned and the started moves in `history`.
 BalanceSteps ContinueBalance(const ClusterResource& cluster, const Topology& topology, BalanceGoals goals,
                              const ThrottleState& throttle, int64_t now_ms, BalanceHistory& history);
 

@@ -27,7 +27,8 @@ void BrokerTraffic::Update(SampleRef sample, env::MonotonicTime now, std::span<c
   cluster_id_ = topology->cluster_id;
   const bool first = window_.latest() == nullptr;
   if (now >= due_ && window_.Advance(std::move(sample), now)) {
-    // The second round follows as soon as possible, because the throttle has no rates until then.
+    // After the first sample, take the next one as soon as possible. Rates need two samples, and the
+    // replication throttle is computed from them.
     if (!first) due_ = now + ResyncInterval(kTrafficRoundInterval, topology->partitions.size());
     std::vector<TrafficSample> rates;
     for (const BrokerInterval& interval : window_.brokers()) {

@@ -12,12 +12,13 @@
 
 namespace dohle::reconcile {
 
-// The shortest time between two rounds of the TrafficHistory. It is a little less than kClusterResync, so that
-// every reconcile of an idle Cluster adds a round. It grows with the number of partitions (resync_interval.h).
+// The shortest time between two samples, called rounds, that are added to the TrafficHistory. It is a little
+// less than kClusterResync, so that every periodic pass over an idle Cluster adds a round. The actual
+// interval grows with the number of partitions (resync_interval.h).
 inline constexpr absl::Duration kTrafficRoundInterval = absl::Seconds(8);
 
-// Appends the rates of the partitions that `broker` leads to `rates`. A partition has none if the broker did not lead it
-// at both ends of the interval, or if its counters started again.
+// Appends the traffic rates of the partitions that `broker` leads to `rates`. A partition is skipped if the
+// broker did not lead it at both ends of the interval, or if its counters were reset.
 void AddPartitionRates(const BrokerInterval& broker, std::vector<TrafficSample>* rates);
 
 class BrokerTraffic {

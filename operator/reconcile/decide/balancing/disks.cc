@@ -7,7 +7,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// The tolerance, as a fraction of the disk. The brokers are queried at different times while clients write.
+// Two brokers' reports of the same disk may differ by this fraction of its size, because they are queried at
+// different times while clients write.
 constexpr double kSameDiskTolerance = 0.01;
 
 }  // namespace

@@ -32,10 +32,10 @@ double FairShares::MaxReplicasInRacks(size_t racks, size_t replicas) const {
   return std::min(brokers_in_racks, wanted - static_cast<double>(kind_of_rack_.size() - racks));
 }
 
-// The set of racks that can take the least load per broker gets exactly that load, and the other racks divide
-// the rest in the same way. For a given number of racks, the most constrained set consists of the largest
-// ones. The shares are therefore the slopes of the lower convex hull of the points (brokers in the m largest
-// racks, maximum load of those racks).
+// The algorithm finds the set of racks that can take the least load per broker, and gives it exactly that
+// load. It then repeats this with the other racks and the remaining load. Among all sets of m racks, the m
+// largest are the most constrained. The shares are therefore the slopes of the lower convex hull of the
+// points (brokers in the m largest racks, maximum load of those racks).
 std::vector<double> FairShares::Of(const std::vector<double>& loads) const {
   const size_t racks = kind_of_rack_.size();
   std::vector<double> maximum(racks + 1);

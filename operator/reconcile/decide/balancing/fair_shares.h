@@ -1,6 +1,6 @@
-// Computes each broker's fair share of a load when replicas must be spread over racks. A small rack receives
-// as many replicas as a large one, so each of its brokers necessarily carries more. Partitions that need
-// fewer racks than the cluster has compensate for this as far as possible.
+// Computes each broker's fair share of a load when replicas must be spread over racks. If a partition has a
+// replica in every rack, a small rack receives as many replicas as a large one, so each of its brokers
+// carries more. Partitions with fewer replicas than there are racks compensate for this as far as possible.
 #pragma once
 
 #include <cstddef>

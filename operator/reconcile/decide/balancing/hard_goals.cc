@@ -169,8 +169,8 @@ class HardGoals {
     placement_.SetAssignment(p, kept, MoveReason::kReplicationFactor);
   }
 
-  // Drains either the brokers that are down, as far as possible, or the running ones, completely or not at
-  // all. A temporary drain always goes as far as possible.
+  // If `down` is true, drains the brokers that are down, as far as possible. Otherwise, drains the running
+  // brokers either completely or not at all. A temporary drain always goes as far as possible.
   void DrainBrokers(bool down) {
     const auto is_drain_source = [&](BrokerIndex b) { return Broker(b).drained && Broker(b).down == down; };
     std::vector<uint32_t> held;

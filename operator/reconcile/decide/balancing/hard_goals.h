@@ -12,9 +12,12 @@
 namespace dohle::reconcile {
 
 // Makes the changes to `placement` that the hard goals require. Goals that cannot be met are appended to
-// `blocks`. Running brokers are drained completely or not at all, except for partitions without a leader.
-// Brokers that are down or will return are drained as far as possible. With BalanceGoals::temporary_drain,
-// only the drain is planned. Otherwise, with BalanceGoals::only_factors, only the replication factors are.
+// `blocks`.
+//
+// A running broker is drained either completely or not at all, apart from partitions that have no leader. A
+// broker that is down, or that is drained only temporarily, is drained as far as possible. With
+// BalanceGoals::temporary_drain, only the drain is planned. Otherwise, with BalanceGoals::only_factors, only
+// the replication factors are changed.
 void SatisfyHardGoals(const Topology& topology, const BalanceGoals& goals, Placement& placement,
                       std::vector<BalanceBlock>& blocks);
 

@@ -13,8 +13,8 @@ namespace dohle::reconcile {
 namespace {
 
 constexpr size_t kMaxSearchedPartitions = 24;
-// If the searched partitions carry less than this fraction of the traffic, there are enough small partitions
-// for single transfers to do as well as the search.
+// The search runs only if the searched partitions carry at least this fraction of the traffic. Otherwise
+// there are enough small partitions to balance the traffic by moving one leader at a time.
 constexpr double kMinSearchedTraffic = 0.9;
 // The search repeats in every reconcile while a cluster cannot be balanced, so it must stay within
 // milliseconds.
@@ -104,8 +104,8 @@ class LeaderSearch {
     return Contains(partition.assignment, b) || placement_.Fits(b, incoming_bytes_[b]);
   }
 
-  // Returns whether the partitions that are not placed yet carry enough traffic for the brokers that lack
-  // some.
+  // Returns true if the partitions that are not placed yet have enough traffic to bring every underloaded
+  // broker within the allowed deviation.
   bool CanFillAllBrokers() {
     ScaledTraffic missing = {};
     for (const BrokerIndex b : placement_.usable()) {
@@ -167,7 +167,8 @@ bool SearchLeaders(const LeaderSearchGoal& goal, Leadership& leadership) {
   if (!IsWorthSearching(goal, leadership)) return false;
   const std::vector<LeaderTransfer> transfers = LeaderSearch(goal, leadership).Run();
   for (const LeaderTransfer& transfer : transfers) {
-    // The search has checked the disks with its own sums, which may differ in the last digit.
+    // Check each transfer again. The search has checked the disk space with its own sums, which can differ by
+    // a rounding error.
     if (leadership.CanTransfer(transfer, goal.copying))
       leadership.Transfer(transfer, goal.copying, goal.reason);
   }

@@ -65,9 +65,10 @@ class TopicSpread {
     if (best) leadership_.Transfer({p, *best}, copying, MoveReason::kLeaders);
   }
 
-  // Passes one leadership from a broker with more than `count` leaders to a broker with fewer than `count`,
-  // through brokers that each gain one leadership and give up another. This avoids a copy when the two
-  // brokers share no partition. The search is breadth-first. Returns whether it found a chain.
+  // Moves one leadership from a broker that leads more than `count` partitions of the topic to one that leads
+  // fewer. If the two brokers share no partition, it uses a chain of brokers that each gain one leadership
+  // and give up another, which avoids copying a replica. The search is breadth-first. Returns true if it
+  // found a chain.
   bool TransferAlongChain(int32_t count) {
     std::vector<std::optional<std::vector<LeaderTransfer>>> chains(placement_.brokers().size());
     std::vector<BrokerIndex> queue;
@@ -100,7 +101,8 @@ class TopicSpread {
     return false;
   }
 
-  // Exchanges the leader of `p` with that of a partition of another topic whose traffic makes up for it.
+  // Swaps the leaders of `p` and of a partition of another topic, if the two have similar enough traffic to
+  // keep the brokers balanced.
   void ExchangeLeader(uint32_t p, Copying copying) {
     const std::vector<uint32_t>& busy = leadership_.busy();
     const BrokerIndex from = leadership_.LeaderOf(p);
@@ -149,9 +151,9 @@ void SpreadLeaders(const LoadBands& bands, const BalanceGoals& goals, Placement&
   Leadership current(placement, bands, goals);
   SpreadStepByStep(current);
   if (UnevenTopics(current) == 0) return;
-  // Several topics may be uneven in ways that cancel out, so that every single step would unbalance the
-  // traffic. The trial spreads them regardless of traffic, repairs the traffic, and is kept if it ends no
-  // worse.
+  // Several topics may be uneven in ways that cancel each other out, so that every single step would
+  // unbalance the traffic. As a trial, spread their leaders regardless of the traffic, and then balance the
+  // traffic again. The trial is kept if more topics are spread and the traffic is no worse.
   Placement trial = placement;
   BalanceGoals without_traffic;
   without_traffic.tolerance = goals.tolerance;

@@ -129,7 +129,8 @@ std::optional<size_t> Leadership::PositionFor(const LeaderTransfer& transfer, Co
     BrokerList assignment = partition.assignment;
     assignment[position] = transfer.to;
     if ((moved_before && !may_move_again) || placement_.DistinctRacks(assignment) < racks) continue;
-    // Redirecting a copy that is only planned costs nothing, so such a replica is given up first.
+    // Prefer to replace a replica whose copy is only planned, because sending that copy to another broker
+    // costs nothing extra.
     const std::tuple rank(!placement_.Holds(p, from), !moved_before,
                           bands_.ReplicaGain(placement_, p, from, /*less=*/1));
     if (best && rank <= best_rank) continue;

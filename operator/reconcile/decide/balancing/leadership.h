@@ -1,9 +1,9 @@
 // The two goals that depend on which broker leads a partition, and the means to change a leader.
 //
 // The first goal is client traffic: every broker receives and sends about as many bytes as the mean. The
-// second goal is that the leaders of each topic are spread over the brokers. Both rank above the other loads,
-// so every planner that changes a leader first asks this class whether the change is allowed. This order of
-// rank is what keeps the goals from undoing each other's moves.
+// second goal is that the leaders of each topic are spread over the brokers. Both have a higher priority than
+// the other load goals, so every planner that changes a leader first asks the class Leadership whether the
+// change is allowed. This fixed priority keeps the goals from undoing each other's moves.
 #pragma once
 
 #include <algorithm>
@@ -72,12 +72,12 @@ class Leadership {
   bool IsSpread(uint32_t topic) const;
   // Returns by how many leaders the partition's topic gets closer to its range. A negative value is a loss.
   int SpreadGain(const LeaderTransfer& transfer) const;
-  // Returns the same for two partitions that exchange their leaders.
+  // Like SpreadGain(), but for the case that the partitions `p` and `q` swap their leaders.
   int SpreadGainOfExchange(uint32_t p, uint32_t q) const;
 
-  // Returns whether a goal of lower rank may make this transfer. It may if KeepsTraffic() accepts the
-  // transfer, and neither broker leaves the topic's range or moves further away from it. This does not imply
-  // CanTransfer().
+  // Returns true if a goal of lower priority may make this transfer. That requires that KeepsTraffic()
+  // accepts the transfer, and that neither broker leaves the topic's SpreadRange() or moves further away from
+  // it. The result does not imply CanTransfer().
   bool Allows(const LeaderTransfer& transfer) const;
 
   // Returns whether the transfer is possible. The partition must be movable, which means that it has a

@@ -42,17 +42,21 @@ class LoadBands {
     return max_replicas_[topic * shares_.kinds() + shares_.KindOf(broker)];
   }
 
-  // Returns whether the replicas of a usable broker are outside a band: by number, bytes, writes or topic.
+  // Returns true if some usable broker is outside a band for its number of replicas, their bytes or their
+  // write rate, or if it has too many replicas of one topic.
   bool ReplicasOutsideBands(const Placement& placement) const;
   // Returns whether the number of partitions that a usable broker leads is outside its band.
   bool LeadersOutsideBands(const Placement& placement) const;
 
-  // Returns by how much the imbalance falls when a follower of `p` leaves `broker` (`less` is 1) or arrives
-  // there (`less` is -1). A negative gain is a loss. The gain of a move is the sum of both.
+  // Returns by how much the imbalance falls when a follower of partition `p` leaves `broker` (`less` is 1) or
+  // arrives there (`less` is -1). A negative result means that the imbalance rises. The gain of a move is the
+  // sum of the gains of its departure and its arrival.
   double ReplicaGain(const Placement& placement, uint32_t p, BrokerIndex broker, double less) const;
-  // Returns the same for the number of leaders, when one leadership goes from `from` to `to`.
+  // Returns by how much the imbalance in the number of leaders falls when one leadership moves from `from` to
+  // `to`.
   double LeaderGain(const Placement& placement, BrokerIndex from, BrokerIndex to) const;
-  // Like LeaderGain, but it also rewards getting closer to the mean within the bands.
+  // Like LeaderGain(), but ignores the bands. The result is positive if the transfer brings the two brokers'
+  // numbers of leaders closer together.
   double EvenLeaderGain(const Placement& placement, BrokerIndex from, BrokerIndex to) const;
   // Returns the utilization of a broker, where 1 means that its loads are at the top of their bands on
   // average. It breaks ties between otherwise equal brokers.

@@ -14,7 +14,8 @@ namespace {
 
 using Mobility = PlacedPartition::Mobility;
 
-// A move must gain at least this fraction of the bytes that it copies. Both are relative to the mean broker.
+// A move is worthwhile only if it reduces the imbalance by at least this fraction of the bytes that it
+// copies. Both amounts are measured as fractions of the mean load of a broker.
 constexpr double kGainPerCost = 0.05;
 constexpr double kMinGain = 1e-7;
 // The weight of a broker's utilization, which only breaks ties.
@@ -111,8 +112,9 @@ class ReplicaMoves {
     return candidates_;
   }
 
-  // Returns true if the broker may take another replica of the topic. Such moves are tried first. Otherwise a
-  // new broker would receive a few topics entirely, and only swaps could spread them again.
+  // Returns true if broker `to` is below its limit for replicas of the topic of `p`. Moves to such brokers
+  // are tried first. Otherwise a new broker would receive all replicas of a few topics, and only swaps could
+  // spread them again.
   bool HasRoom(BrokerIndex to, uint32_t p) const {
     const uint32_t topic = placement_.partition(p).topic;
     const Placement::TopicCount* counts = placement_.CountsOf(topic);
@@ -277,7 +279,8 @@ void BalanceLeaders(const LoadBands& bands, const Leadership& leadership, Placem
     const int64_t before = placement.changes();
     ChooseLeaders(bands, leadership, placement, &LoadBands::LeaderGain, enough);
     if (enough()) return;
-    // The remaining candidates are at the edge of their bands. Moving them closer to the mean makes room.
+    // No single transfer helps any more, because the brokers that could give or take a leader are at the edge
+    // of their bands. Move those closer to the mean, which makes further transfers possible.
     ChooseLeaders(bands, leadership, placement, &LoadBands::EvenLeaderGain, enough);
     if (enough() || placement.changes() == before) return;
   }

@@ -18,8 +18,8 @@ void BalanceReplicas(const LoadBands& bands, const Leadership& leadership, Place
 // Evens out the number of leaders by choosing among the existing replicas, which copies nothing.
 void BalanceLeaders(const LoadBands& bands, const Leadership& leadership, Placement& placement);
 
-// Moves the replicas of leaders where BalanceLeaders was not enough. It never worsens the result of
-// BalanceReplicas.
+// Evens out the number of leaders by moving leader replicas to other brokers, for the cases in which
+// BalanceLeaders() was not enough. It never worsens the result of BalanceReplicas().
 void BalanceLeadersByMoves(const LoadBands& bands, const Leadership& leadership, Placement& placement);
 
 }  // namespace dohle::reconcile

@@ -18,9 +18,9 @@ PlacedPartition::Mobility MobilityOf(const PartitionInfo& p) {
   return healthy ? PlacedPartition::Mobility::kMovable : PlacedPartition::Mobility::kPinned;
 }
 
-// Returns the rates below which a partition counts as idle. Otherwise a trickle, such as offset commits,
-// would keep a partition from moving whenever the traffic goal cannot be met. All trickles together amount to
-// at most a tenth of the tolerance.
+// Returns the rates below which a partition counts as idle. Without this limit, a tiny amount of traffic,
+// such as offset commits, would keep a partition from moving whenever the traffic goal cannot be met. The
+// ignored traffic of all partitions together is at most a tenth of the tolerance.
 ClientTraffic NegligibleTraffic(const Topology& topology, double tolerance) {
   ClientTraffic limit;
   const double fraction =

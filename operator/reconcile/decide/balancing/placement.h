@@ -51,7 +51,8 @@ struct PlacedPartition {
   uint32_t topic = 0;
   MoveReason reason = MoveReason::kNone;
   Mobility mobility = Mobility::kMovable;
-  BrokerList arrived;  // The brokers to which the current balance has moved it (see BalanceGoals::moved).
+  // The brokers to which the current rebalance has moved this partition (see BalanceGoals::moved).
+  BrokerList arrived;
   double bytes = 0;
   // The steady client traffic, in bytes per second. A negligible rate is stored as 0.
   double bytes_in = 0, bytes_out = 0;
@@ -95,9 +96,9 @@ class Placement {
   // Returns the load that the replica at `position` puts on its broker.
   Loads LoadOf(uint32_t p, size_t position) const;
   int DistinctRacks(const BrokerList& assignment) const;
-  // These return true if `broker` has room for `bytes` more. Fits() applies kDiskLimit. FitsFrom() also
-  // accepts a disk that ends up no fuller than that of `from` is now. FitsWithMinFree() only keeps
-  // MinFreeBytes() free.
+  // These three methods return true if `broker` has room for `bytes` more. Fits() applies kDiskLimit.
+  // FitsFrom() also accepts a disk that ends up no fuller than the disk of `from` is now. FitsWithMinFree()
+  // only requires that MinFreeBytes() stay free.
   bool Fits(BrokerIndex broker, double bytes) const { return DiskUsageAfter(broker, bytes) <= kDiskLimit; }
   bool FitsFrom(BrokerIndex from, BrokerIndex broker, double bytes) const {
     return Fits(broker, bytes) || DiskUsageAfter(broker, bytes) <= DiskUsageAfter(from, 0);

@@ -32,7 +32,8 @@ constexpr double kMinRelativeChange = 0.25;
 // An automatic throttle is never lower than this, so that every copy finishes.
 constexpr int64_t kMinThrottleBytesPerSecond = 1 << 20;
 
-// A smaller amount of missing data would be copied before a throttle could take effect.
+// A broker that lacks less data than this is not throttled, because it would finish copying before a throttle
+// could take effect.
 constexpr int64_t kMinRefillBytes = 256 << 20;
 
 bool IsThrottled(const Topology& topology, const std::string& topic) {
@@ -206,7 +207,7 @@ AlterConfigs ThrottleListedReplicas(const Topology& topology, const std::set<std
   AlterConfigs changes;
   if (!topology.throttled_topics) return changes;
   std::map<std::string, ThrottledList> lists;
-  // The copies in progress come first, so that they always fit.
+  // Add the replicas that are being copied first, so that they fit even if a list reaches its size limit.
   for (const bool in_progress : {true, false}) {
     for (const PartitionInfo& partition : topology.partitions) {
       const std::string& topic = topology.topics[partition.topic].name;

@@ -5,9 +5,9 @@
 // The operator records which defaults it has set (config/live_config_plan.h). With its own rate, it
 // throttles all replicas of a topic with `*`.
 //
-// If an administrator has set the cluster-wide rate, the operator keeps it and only selects the replicas. A `*` may
-// then be the administrator's, so the operator writes explicit lists that begin with kOperatorListMarker. Any other
-// list was set by another tool and is left unchanged.
+// If an administrator has set the cluster-wide rate, the operator keeps that rate and only chooses the
+// throttled replicas. A topic's `*` could then come from the administrator, so the operator writes explicit
+// lists that begin with kOperatorListMarker. Any other list was set by another tool and is left unchanged.
 #pragma once
 
 #include <cstdint>
@@ -37,12 +37,15 @@ struct ThrottleGoals {
 
 // Returns the throttle in bytes per second for each broker and direction, or 0 for no throttle.
 //
-// An automatic throttle is 80% of the network capacity that the busiest broker leaves unused. It is at least
-// 20% of that broker's load, because the capacity may be underestimated, and because new brokers can only
-// relieve a saturated one after they have their replicas. It is also at least twice the produce rate of the
-// copied partitions, so that the copies can finish. It is rounded down to two significant digits and is never
-// below 1 MiB/s. The current throttle is kept unless the new one differs by 25% or more, because loads
-// fluctuate constantly.
+// An automatic throttle is 80% of the network capacity that the busiest broker leaves unused. It has three
+// lower bounds:
+// - 20% of the busiest broker's load. The capacity may be underestimated, and new brokers can relieve a
+//   saturated broker only after they have their replicas.
+// - Twice the produce rate of the copied partitions, so that the copies can finish.
+// - 1 MiB/s.
+//
+// The result is rounded down to two significant digits. Loads fluctuate constantly, so the current throttle
+// is kept unless the new one differs by 25% or more.
 int64_t ThrottleRate(const ThrottleGoals& goals);
 
 // Returns the bytes per second that the busiest broker receives or sends, whichever is more. This covers
@@ -63,25 +66,29 @@ int64_t ThrottleOf(const std::map<std::string, std::string>& configs);
 // Returns the topics to which a reassignment is adding replicas, no matter who started it.
 std::set<std::string> CopiedTopics(const Topology& topology);
 
-// Returns the topics whose replicas are being copied again after the loss of a disk. This is assumed when an
-// unfenced broker lacks more than half of its data and more than 256 MiB. A topic that is already throttled
-// stays in the result until its replicas are in sync. A broker that was only down for a while catches up
-// without a throttle, because it would never catch up at less than the produce rate.
+// Returns the topics whose replicas a broker is copying again after it has lost a disk. Such a loss is
+// assumed if an unfenced broker lacks more than half of its data and more than 256 MiB. A topic that is
+// already throttled stays in the result until its replicas are in sync.
+//
+// A broker that was only down for a while is not throttled, because it would never catch up if the throttle
+// were below the produce rate.
 std::set<std::string> RefilledTopics(const Topology& topology);
 
 // Returns the changes that throttle exactly the existing topics in `copied`. The result is empty while
 // Topology::throttled_topics is unknown.
 AlterConfigs ThrottleTopics(const Topology& topology, const std::set<std::string>& copied);
 
-// Does the same as ThrottleTopics() under a cluster-wide rate of another tool. The lists cover the partitions of
-// the topics in `copied` that have replicas to catch up. For a topic in `upcoming`, whose moves are not known yet,
-// they cover all partitions on all brokers, as far as the size of a configuration value allows.
+// The variant of ThrottleTopics() for the case that another tool has set the cluster-wide rate. It writes
+// explicit lists of replicas instead of `*`. For a topic in `copied`, the list covers the partitions whose
+// replicas are still catching up. For a topic in `upcoming`, the moves are not known yet, so the list covers
+// all partitions on all brokers, up to the size limit of a configuration value.
 AlterConfigs ThrottleListedReplicas(const Topology& topology, const std::set<std::string>& copied,
                                     const std::set<std::string>& upcoming);
 
-// The throttles of other tools that decide the speed of the copies in progress.
+// Describes the throttles that other tools have set, and that limit the speed of the copies in progress.
 struct ForeignThrottles {
-  std::string warning;      // Names them and their remedies. It is empty if there are none.
+  // A warning that names these throttles and explains how to remove them. It is empty if there are none.
+  std::string warning;
   int64_t lowest_rate = 0;  // The lowest of their rates in bytes per second, or 0.
 };
 // `foreign_default` is true if another tool has set the cluster-wide rate.

@@ -10,9 +10,10 @@
 namespace dohle::reconcile {
 namespace {
 
-// A step must shift less traffic than the gap between its two brokers, by at least a margin in units of the
-// tolerance. The first step needs a wider margin than the following ones. A finished balance therefore leaves
-// no step that a slightly different measurement would make worthwhile.
+// A step, such as the transfer of a leader, must shift less traffic than the difference between its two
+// brokers. These are the required margins, in units of the tolerance. The first step needs a wider margin
+// than the following ones, so that a slightly different measurement does not restart a rebalance that has
+// finished.
 constexpr double kFirstStepMargin = 0.5;
 constexpr double kNextStepMargin = 0.2;
 // Two partitions exchange their leaders only if their traffic differs by this fraction. Smaller differences
@@ -21,7 +22,8 @@ constexpr double kMinExchangeDifference = 0.1;
 // The number of pairs grows quadratically. With more busy partitions than this, single transfers are enough.
 constexpr size_t kMaxExchangedPartitions = 64;
 constexpr int kMaxTrafficSweeps = 20;
-// A solution that is barely within the tolerance is accepted only to replace one that is clearly outside.
+// If no solution reaches kBalanceAim, one with a deviation of up to kBarelyWithin is accepted, but only if
+// the initial deviation exceeded kClearlyOutside. Both values are in units of the tolerance.
 constexpr double kBarelyWithin = 0.95;
 constexpr double kClearlyOutside = 1.5;
 
@@ -45,8 +47,9 @@ class TrafficSteps {
   }
 
  private:
-  // Careful steps are tried first. They keep topics spread, move no replica for a second time, and do not
-  // move a large partition for a small gain.
+  // Makes one round of improvements, and returns true if it changed anything. It first tries only "careful"
+  // steps, which keep the leaders of each topic spread, move no replica a second time, and do not move a
+  // large partition for a small gain.
   bool Sweep(bool only_careful) {
     if (leadership_.WorstDeviation() <= kBalanceAim) return false;
     careful_ = true;

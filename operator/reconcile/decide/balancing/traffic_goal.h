@@ -7,15 +7,15 @@
 
 namespace dohle::reconcile {
 
-// Does nothing while all brokers are within the tolerance. Otherwise it changes leaders until all brokers are
-// within kBalanceAim of the tolerance, and moves replicas only if that is not enough. If the partitions are
-// too large for an even result, it stops when no change brings a gain that clearly exceeds the noise of the
-// measurement.
+// Does nothing while the traffic of all brokers is within the tolerance. Otherwise, changes leaders until
+// every broker deviates by at most kBalanceAim times the tolerance, and moves replicas only if that is not
+// enough. If the partitions are too large for an even result, it stops when no change gains clearly more than
+// the noise of the measurement.
 void BalanceTraffic(Leadership& leadership);
 
-// Brings the traffic as close to kBalanceAim as is possible with steps that make no topic less spread. It
-// also acts while all brokers are within the tolerance. It may move replicas, except for those that the
-// current balance has moved before.
+// Like BalanceTraffic(), but uses only steps that keep the leaders of each topic as well spread as they are.
+// It also acts while all brokers are within the tolerance. It may move replicas, except for those that the
+// current rebalance has already moved.
 void BalanceTrafficKeepingSpread(Leadership& leadership);
 
 // Returns a measure of how far the brokers are outside kBalanceAim. It is 0 if all of them are within it.

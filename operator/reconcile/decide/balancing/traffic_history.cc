@@ -12,8 +12,8 @@ constexpr float kIgnoredRateChange = 0.03F;
 constexpr double kClearRateChange = 0.2;
 // A change of the rates is large if it amounts to this fraction of all traffic.
 constexpr double kLargeTrafficChange = 0.02;
-// The traffic is pending for at most kMaxRoundsChanging rounds out of kRoundsBetweenChanges. A load that
-// never settles therefore cannot prevent balancing.
+// Changing rates keep the traffic pending, which postpones balancing, for at most kMaxRoundsChanging out of
+// every kRoundsBetweenChanges rounds. A load that never settles therefore cannot prevent balancing.
 constexpr int64_t kMaxRoundsChanging = 3;
 constexpr int64_t kRoundsBetweenChanges = 7;
 

@@ -35,8 +35,8 @@ class SteadyRate {
   bool known() const { return count_ >= kMajority; }
   // Returns 0 while the rate is unknown.
   double value() const { return value_; }
-  // Returns by how much the value is probably about to change: the distance to the nearer of the last two
-  // samples, if both lie clearly on the same side. Otherwise returns 0.
+  // Estimates by how much value() is about to change. If the last two samples are both clearly above or both
+  // clearly below the value, returns the distance to the nearer one. Otherwise returns 0.
   double ExpectedChange() const;
 
  private:
@@ -64,11 +64,11 @@ class TrafficHistory {
   // busy topic that gains partitions becomes unknown again, because its traffic is about to be divided
   // differently.
   //
-  // The traffic is also pending for up to three rounds after a large change of the steady rates (more than 2%
-  // of all traffic), as long as the latest samples show that another large change is about to follow.
-  // Otherwise the planner would act on a mixture of old and new rates. Some rates can follow later than
-  // others, because a partition has no sample in a round in which its leader changes. A leader change alone
-  // does not make the traffic pending.
+  // After a large change of the steady rates (more than 2% of all traffic), some partitions may still show
+  // their old rates, because a partition has no sample in a round in which its leader changes. The planner
+  // must not act on such a mixture. The traffic therefore stays pending for up to three rounds, as long as
+  // the latest samples show that another large change will follow. A leader change alone does not make the
+  // traffic pending.
   void Fill(Topology* topology);
 
  private:

@@ -11,8 +11,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// The values of the key ".source". The last one distinguishes a key that is known to be lost from a damaged
-// Secret.
+// The values of the Secret's key ".source", which records where an authority came from. The value "lost"
+// means that the private key is known to be missing, which distinguishes that case from a damaged Secret.
 constexpr std::string_view kSourceOperator = "operator", kSourceNamed = "named", kSourceLost = "lost";
 
 void EncodeSigner(const std::string& prefix, const pki::Identity& signer, bool named, SecretFiles* files) {
@@ -52,7 +52,7 @@ StatusOr<Authority> DecodeAuthority(const SecretFiles& files, const std::string&
     DOHLE_ASSIGN_OR_RETURN(authority.previous.emplace_back(),
                            DecodeSigner(files, PreviousPrefix(name, i), false));
   }
-  // A damaged time only restarts the time that clients get.
+  // If the timestamp is damaged, reset it. That only restarts the grace period for clients.
   if (!absl::SimpleAtoi(std::string(FileOf(files, name + ".distributed-ms")), &authority.distributed_ms) ||
       authority.distributed_ms < 0 || authority.distributed_ms > INT64_MAX / 2) {
     authority.distributed_ms = 0;

@@ -1,7 +1,8 @@
 // The state of a Cluster's two certificate authorities, and its encoding in the Secret NAME-authorities.
 //
-// That Secret is the only record of a replacement. Each step is one write to it, and the other Secrets are
-// derived from it, so the operator can continue after a crash at any point. The functions are pure.
+// That Secret is the only record of how far the replacement of an authority has progressed. Each step of a
+// replacement is one write to it, and the other Secrets are derived from it, so the operator can continue
+// after a crash at any point. The functions are pure.
 #pragma once
 
 #include <array>
@@ -16,16 +17,17 @@
 
 namespace dohle::reconcile {
 
-// The positions of the two authorities in the arrays of this directory.
+// The indexes of the cluster CA and the clients CA in a PerAuthority array.
 inline constexpr size_t kClusterCa = 0, kClientsCa = 1;
 template <typename T>
 using PerAuthority = std::array<T, 2>;
-// The names in the status and in the keys of the Secret, and the names in messages.
+// kAuthorityNames appear in the status and in the keys of the Secret. kAuthorityTitles appear in messages.
 inline constexpr PerAuthority<std::string_view> kAuthorityNames = {"cluster-ca", "clients-ca"};
 inline constexpr PerAuthority<std::string_view> kAuthorityTitles = {"cluster CA", "clients CA"};
 
 struct Authority {
-  // The authority that signs. Its key is empty if the Secret was lost, and it must then be replaced.
+  // The authority that signs certificates. If the Secret was lost, the private key is empty, and the
+  // authority must be replaced.
   pki::Identity current;
   // The successor, which must be trusted everywhere before it signs anything.
   std::optional<pki::Identity> next;
@@ -33,8 +35,8 @@ struct Authority {
   std::vector<pki::Identity> previous;
   // True if `current` or `next` is a copy of a Secret that the spec names.
   bool current_named = false, next_named = false;
-  // The Unix time at which the latest step had reached all nodes and Users, or 0. The time that clients get
-  // starts then.
+  // The Unix time at which the latest step of a replacement had reached all nodes and Users, or 0. The grace
+  // period in which clients must load the new certificates starts then.
   int64_t distributed_ms = 0;
   std::string request;  // The value of the annotation that last requested a replacement.
 
@@ -42,8 +44,9 @@ struct Authority {
   bool replacing() const { return next.has_value() || !previous.empty(); }
   // Returns `current`, `next` and `previous` in this order. The pointers refer to this object.
   std::vector<const pki::Identity*> Trusted() const;
-  // Returns the content of the nodes' trust store, which starts with `current`. It omits the issuers of an
-  // intermediate authority, because they have signed other things too.
+  // Returns the content of the nodes' trust store, which starts with `current`. If an authority is an
+  // intermediate CA, its issuers are left out, because they have also signed certificates that the nodes must
+  // not trust.
   std::vector<pki::Certificate> TrustStore() const;
 
   bool operator==(const Authority&) const = default;

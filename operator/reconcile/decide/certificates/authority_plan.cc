@@ -14,7 +14,8 @@ namespace {
 
 using AuthorityAction = AuthorityStep::Action;
 
-// This long before the old certificates expire, the switch no longer waits for clients or for nodes.
+// When the old certificates are about to expire, the step Switch stops waiting. It no longer waits for
+// clients from the first of these times before the expiry, and no longer for nodes from the second.
 constexpr int64_t kLastWaitForClientsMs = 86'400'000;
 constexpr int64_t kLastWaitForNodesMs = 300'000;
 
@@ -30,7 +31,8 @@ std::optional<AuthorityStep> FollowNamedSecret(const Authority& authority, const
   return std::nullopt;
 }
 
-// Returns the step that changes the successor, if it is not the right one.
+// Returns the step that creates, replaces or drops the successor (Authority::next), or nothing if no change
+// is needed.
 std::optional<AuthorityStep> ChooseSuccessor(const Authority& authority, const AuthorityFacts& facts) {
   if (authority.next && facts.now_ms >= authority.next->certificate().not_after_ms)
     return AuthorityStep{AuthorityAction::kCancel, "the new authority has expired"};
@@ -49,8 +51,8 @@ std::optional<AuthorityStep> ChooseSuccessor(const Authority& authority, const A
                        fmt::format("its validity ends at {}", k8s::FormatTime(certificate.not_after_ms))};
 }
 
-// Returns the wait that precedes the next step, or nullopt if it is over. The wait for clients ends at
-// `limit_ms` at the latest.
+// Returns a step that waits until the previous step has reached all nodes and Users, and the grace period for
+// clients has passed. Returns nullopt if the wait is over. The grace period ends at `limit_ms` at the latest.
 std::optional<AuthorityStep> AwaitDistribution(const Authority& authority, const AuthorityFacts& facts,
                                                int64_t grace_ms, int64_t limit_ms, std::string_view subject) {
   if (!facts.obstacle.empty()) return AuthorityStep{AuthorityAction::kNone, facts.obstacle};
@@ -74,7 +76,8 @@ AuthorityStep PlanSwitch(const Authority& authority, const AuthorityFacts& facts
     return {AuthorityAction::kSwitch, "the old certificates have expired, are about to expire or are lost",
             true};
   int64_t limit_ms = expiry_ms - std::min(kLastWaitForClientsMs, window_ms / 4);
-  // Otherwise a successor that lives shorter than the wait would never be used.
+  // End the wait when the successor itself becomes due for renewal. A short-lived successor could otherwise
+  // expire before it is ever used.
   if (!authority.next_named)
     limit_ms = std::min(limit_ms, pki::RenewalTimeMs(authority.next->certificate(), facts.renew_at_percent));
   std::optional<AuthorityStep> wait =
@@ -119,14 +122,16 @@ void TakeAuthorityStep(AuthorityAction action, const AuthorityFacts& facts,
     authority->next_named = facts.named;
     if (!facts.request.empty()) authority->request = facts.request;
   } else if (action == AuthorityAction::kAdopt) {
-    // Adoption skips the distribution, which is safe only for the certificate that all peers already trust.
+    // kAdopt does not wait for the nodes and clients to trust the authority. That is safe only because they
+    // already trust this very certificate.
     DOHLE_CHECK(facts.provided != nullptr &&
                 facts.provided->certificate() == authority->current.certificate());
     authority->current = *facts.provided;
     authority->current_named = true;
   } else if (action == AuthorityAction::kSwitch) {
     DOHLE_CHECK(authority->next.has_value());
-    // Finish never runs if each authority is already due for replacement when it starts to sign.
+    // Drop expired predecessors here too. If each new authority is already due for replacement when it starts
+    // to sign, the step Finish never runs, and the list would keep growing.
     std::erase_if(authority->previous,
                   [&](const pki::Identity& old) { return facts.now_ms >= old.certificate().not_after_ms; });
     authority->previous.push_back({"", std::move(authority->current.chain)});

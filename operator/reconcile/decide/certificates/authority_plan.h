@@ -5,9 +5,9 @@
 // 2. Switch: The successor signs new certificates for everything.
 // 3. Finish: The predecessor is removed from the trust stores.
 //
-// Each step waits until the previous one has reached all nodes and Users, and then gives clients time to load
-// it. An expired authority is useless, so the waits end shortly before the old certificates expire. The
-// functions are pure.
+// Each step waits until the previous one has reached all nodes and Users, and then gives clients a grace
+// period to load the new files. An expired authority is useless, so these waits end shortly before the old
+// certificates expire. The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ namespace dohle::reconcile {
 struct AuthorityFacts {
   int64_t now_ms = 0;
   int32_t renew_at_percent = 67;
-  // The time that clients get before the steps Switch and Finish.
+  // The grace periods for clients before the steps Switch and Finish.
   int64_t grace_before_switch_ms = 0, grace_before_finish_ms = 0;
   bool named = false;  // True if the spec names a Secret for this authority.
   // The authority in that Secret. It is null if the Secret cannot be used, and must outlive the call.
@@ -30,7 +30,8 @@ struct AuthorityFacts {
   std::string request;  // The value of the annotation that requests a replacement.
   // The time at which the existing certificates stop working, if the authority has no key to renew them.
   int64_t certificates_expire_ms = INT64_MAX;
-  // A clause that names what the latest step has not reached yet. It is empty if it has reached everything.
+  // A clause that names a node or the Users that the latest step has not reached yet. It is empty if the step
+  // has reached all of them.
   std::string obstacle;
 };
 
@@ -38,14 +39,14 @@ struct AuthorityStep {
   enum class Action {
     kNone,
     kBegin,
-    kCancel,      // Drops the successor, which has not signed anything yet.
-    kAdopt,       // Copies the key and the chain from the named Secret, which holds the current certificate.
-    kStartGrace,  // Records that the latest step has reached everything, which starts the time that clients get.
+    kCancel,  // Drops the successor, which has not signed anything yet.
+    kAdopt,   // Copies the key and the chain from the spec's Secret, whose certificate is already current.
+    kStartGrace,  // Records that the latest step has reached all nodes and Users. The grace period starts.
     kSwitch,
     kFinish,
   };
   Action action = Action::kNone;
-  // A clause. It explains the action, or for kNone, what a replacement that is in progress waits for.
+  // A clause that explains the action. For kNone, it explains what a replacement in progress is waiting for.
   std::string reason;
   bool forced = false;  // True if the step does not wait for the nodes, Users or clients as it should.
   // For kNone, the time at which another step becomes due even if nothing else changes.

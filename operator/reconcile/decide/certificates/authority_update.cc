@@ -29,7 +29,8 @@ AuthorityFacts FactsOfAuthority(const ClusterResource& cluster, const Inventory&
                                 int64_t now_ms) {
   const api::Certificates& settings = cluster.spec.certificates;
   AuthorityFacts facts{.now_ms = now_ms, .renew_at_percent = settings.renew_at_percent};
-  // Clients must trust a cluster CA before it signs, and replace their certificates after a clients CA signs.
+  // Clients need their grace period at different steps. They must trust a new cluster CA before it starts to
+  // sign. They must load their certificates from a new clients CA before the old one is removed.
   if (ClientsDependOn(cluster.spec, which)) {
     (which == kClusterCa ? facts.grace_before_switch_ms : facts.grace_before_finish_ms) =
         int64_t{settings.client_grace_seconds} * 1000;
@@ -123,7 +124,7 @@ Status AdvanceAuthority(const ClusterResource& cluster, const Inventory& invento
     }
     TakeAuthorityStep(step.action, facts, std::move(created), &authority);
     DescribeAuthorityStep(step, kAuthorityTitles[which], &update->events);
-    // The nodes were observed before this step, so that observation must not permit the next one.
+    // The nodes were observed before this step, so the next step must wait for a new observation.
     if (step.action != AuthorityStep::Action::kStartGrace) facts.obstacle = kNotObservedYet;
   }
   return OkStatus();

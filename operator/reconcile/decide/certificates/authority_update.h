@@ -18,13 +18,14 @@ struct AuthorityUpdate {
   std::vector<ResourceEvent> events;
 };
 
-// Takes all steps that are possible now. `obstacle` is AuthorityFacts::obstacle for the authorities in
-// `inventory`, which must not be frozen. Fails if the Cluster has no authorities yet, and a Secret that the spec
-// names for one of them cannot be used.
+// Takes all steps that are possible now. `obstacle` is the value for AuthorityFacts::obstacle.
+// `inventory.frozen` must be OK. Fails if the Cluster has no authorities yet, and the spec names an unusable
+// Secret for one of them.
 StatusOr<AuthorityUpdate> UpdateAuthorities(const ClusterResource& cluster, const Inventory& inventory,
                                             const std::string& obstacle, int64_t now_ms);
 
-// The obstacle that applies until the nodes have been asked about the latest step.
+// The value of AuthorityFacts::obstacle until the operator has asked the nodes whether they have loaded the
+// latest files.
 inline constexpr char kNotObservedYet[] = "the operator is updating the Secrets";
 
 }  // namespace dohle::reconcile

@@ -20,7 +20,8 @@ bool IsReplacingAuthority(const Inventory& inventory) {
   return inventory.authorities && std::ranges::any_of(*inventory.authorities, &Authority::replacing);
 }
 
-// Returns true if the verdict on a named authority may have changed, although its Secret has not.
+// Returns true if an authority from a Secret in the spec must be checked again although the Secret is
+// unchanged. Its certificate may have become valid or may have expired.
 bool DependsOnTime(const Inventory& inventory, int64_t now_ms) {
   return std::ranges::any_of(inventory.provided, [&](const auto& provided) {
     return provided && (!provided->ok() || !(*provided)->certificate().ValidAt(now_ms));
@@ -76,8 +77,8 @@ env::Task<CertificateReport> CertificateKeeper::Reconcile(std::shared_ptr<const 
   // The invalid fields of a spec have their default values, which could start the replacement of an authority.
   if (read_failure_.ok() && inventory_->frozen.ok() && cluster->errors.empty() && !cluster->spec.paused)
     pass.failure = co_await Update(cluster, std::move(pods), &pass);
-  // A slow API server invalidates no certificate. The report still shows certificates that are about to
-  // expire.
+  // Do not report a slow API server as a problem of the certificates, because they remain valid. The report
+  // still shows certificates that are about to expire.
   const bool failed = !pass.failure.ok();
   const bool tolerated = IsApiDelay(pass.failure) && inventory_ && inventory_->nodes.node;
   const Status delay = tolerated ? std::exchange(pass.failure, OkStatus()) : OkStatus();
@@ -85,7 +86,8 @@ env::Task<CertificateReport> CertificateKeeper::Reconcile(std::shared_ptr<const 
   // New Pods must wait if the certificates may not match the spec yet.
   if (tolerated && (read_failure_.ok() || read_generation_ != cluster->meta.generation))
     report.unusable_secrets.emplace(resources::NodeSecretName(cluster->meta.name.name), Message(delay));
-  // A failed write may have taken effect, and Pods may be waiting for a Secret.
+  // Read the Secrets again in the next pass. A write that reported an error may still have taken effect, and
+  // Pods may be waiting for a Secret.
   if (read_failure_.ok() && (failed || !report.unusable_secrets.empty()))
     next_read_ = dependencies_.clock.Now();
   if (tolerated) report.next_pass_ms = std::min(report.next_pass_ms, pass.now_ms + kFailedPollRetryMs);
@@ -107,8 +109,8 @@ void CertificateKeeper::Review(const ClusterResource& cluster, const Membership&
 
 env::Task<Status> CertificateKeeper::Update(std::shared_ptr<const ClusterResource> cluster,
                                             std::vector<PodState> pods, CertificatePass* pass) {
-  // The first update brings the Secrets in line with the stored step. Only then can the files that the nodes
-  // have loaded show whether the next step is safe.
+  // First bring the Secrets up to date with the step of the replacement that is already stored. Only then do
+  // the files that the nodes have loaded show whether the next step is safe.
   std::string obstacle = kNotObservedYet;
   Status updated = co_await UpdateSecrets(cluster, obstacle, pass);
   DOHLE_CO_RETURN_IF_ERROR(updated);
@@ -130,7 +132,8 @@ env::Task<Status> CertificateKeeper::UpdateSecrets(std::shared_ptr<const Cluster
   Inventory& inventory = *inventory_;
   DOHLE_CO_ASSIGN_OR_RETURN(AuthorityUpdate update,
                             UpdateAuthorities(*cluster, inventory, obstacle, pass->now_ms));
-  // The authorities are stored before they sign anything. After a crash, no certificate then lacks its signer.
+  // Store the authorities before they sign anything, so that a crash cannot leave a certificate whose
+  // authority is lost.
   Status written = co_await secrets_.Write(cluster, resources::AuthoritiesSecretName(name),
                                            EncodeAuthorities(update.authorities));
   DOHLE_CO_RETURN_IF_ERROR(written);

@@ -1,8 +1,9 @@
 // Creates, renews and replaces the authorities and the certificates of one Cluster. This is the driver: it reads
 // and writes the Secrets (resources/secrets.h) and asks the nodes, while the other files here decide.
 //
-// The Secret of the authorities is always written first, and the other two are derived from it. A replacement
-// advances only in a pass that has found both of them up to date, and has then observed the nodes.
+// The Secret of the authorities is always written first. The nodes' Secret and the CA bundle are derived from
+// it. The replacement of an authority advances only in a pass that has found those two Secrets up to date,
+// and has then checked which files the nodes have loaded.
 //
 // CertificateKeeper is not thread-safe. It must be used on one executor, and its tasks must not overlap.
 #pragma once
@@ -41,15 +42,17 @@ class CertificateKeeper {
   // part of the report, so that they do not keep the operator from repairing other things.
   env::Task<CertificateReport> Reconcile(std::shared_ptr<const ClusterResource> cluster, LiveObjects live);
 
-  // Corrects the `report` of this pass for the later state on which the plan is based. If an address has been
-  // assigned in between, new Pods wait for the next pass, which puts it into the certificate.
+  // Updates the `report` that Reconcile() has returned in this pass, because the plan is based on a later
+  // state of the Cluster. If Kubernetes has assigned an address in between, new Pods must wait for the next
+  // pass, which adds that address to the certificate.
   void Review(const ClusterResource& cluster, const Membership& membership, const LiveObjects& live,
               CertificateReport* report);
 
   // Returns the error of the last read if the Secrets have never been read, and otherwise OK.
   Status first_read_failure() const { return inventory_ ? OkStatus() : read_failure_; }
 
-  // Reads the Secrets if that is due, and publishes the credentials. It writes nothing, and Reconcile() includes it.
+  // Reads the Secrets if a read is due, and publishes the credentials. It writes nothing. Reconcile() calls
+  // it too.
   env::Task<void> Load(std::shared_ptr<const ClusterResource> cluster);
 
  private:

@@ -13,7 +13,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// No notification announces that a node has loaded a file, or that a missing Secret has been created.
+// The operator is not notified when a node has loaded a file or when a missing Secret has been created, so it
+// polls at this interval.
 constexpr int64_t kCertificatePollMs = 1000;
 
 // Collects the entries and the problems. The first problem is the one that the condition reports.

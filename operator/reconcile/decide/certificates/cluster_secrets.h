@@ -29,8 +29,9 @@ struct StoredSecret {
   SecretFiles files;
   std::shared_ptr<const k8s::Json> body;
 
-  // Returns true if the operator may read the Secret as its own and overwrite it. A Secret of the operator's
-  // type that has no controller counts, so that it can be restored from a backup.
+  // Returns true if the operator may treat the Secret as its own and overwrite it. That includes a Secret of
+  // the operator's type that has no controlling owner, so that a Secret which was restored from a backup is
+  // accepted.
   bool BelongsTo(const ClusterResource& cluster) const;
 };
 using StoredSecrets = std::map<std::string, StoredSecret>;  // The key is the name of the Secret.

@@ -42,7 +42,8 @@ void CredentialPublisher::Publish(const ClusterResource& cluster, const Inventor
     now.operator_security =
         same ? before->operator_security : std::make_shared<const ClientSecurity>(std::move(security));
   }
-  // An invalid spec may have lost its listeners, whose authorities the Users still need.
+  // If the spec is invalid, its listeners may be missing after decoding. Keep the previous bundle, because
+  // the Users still need the authorities of those listeners.
   if (!cluster.errors.empty() && before) {
     now.ca_bundle = before->ca_bundle;
   } else {

@@ -1,7 +1,8 @@
 // Derives the ClusterCredentials of one Cluster from its Secrets, and puts them into the CredentialStore.
 //
-// The operator's own certificate is never stored. Each operator signs one for itself, so it has a valid one
-// even for a paused Cluster. If the key of the cluster CA is lost, it uses the certificate of the nodes.
+// The operator's own client certificate is never stored. Each operator process issues one for itself in
+// memory, so it has a valid one even for a paused Cluster. If the key of the cluster CA is lost, the operator
+// uses the certificate of the nodes.
 //
 // CredentialPublisher is not thread-safe. It must be used on one executor.
 #pragma once

@@ -69,7 +69,8 @@ bool ChainsTo(const pki::Identity& child, const pki::Identity& parent) {
          });
 }
 
-// The internal listeners would admit every User if the two authorities were related.
+// Rejects a provided authority if the cluster CA and the clients CA are the same, or if one has signed the
+// other. The internal listeners would then accept the certificate of every User.
 void RefuseRelatedAuthorities(const api::ClusterSpec& spec, Inventory* inventory) {
   for (const size_t which : {kClientsCa, kClusterCa}) {
     std::optional<StatusOr<pki::Identity>>& own = inventory->provided[which];
@@ -88,7 +89,8 @@ void RefuseRelatedAuthorities(const api::ClusterSpec& spec, Inventory* inventory
   }
 }
 
-// The memory may be outdated if another operator was the leader in the meantime.
+// Returns true if the `authorities` that this process remembers include the ones that sign according to the
+// nodes' trust stores. They may be outdated if another operator was the leader in the meantime.
 bool NodesKnow(const Authorities& authorities, const NodeFiles& nodes) {
   for (const size_t which : {kClusterCa, kClientsCa}) {
     const std::vector<pki::Certificate>& store = nodes.trust_stores[which];

@@ -20,7 +20,8 @@ struct NamedCertificate {
   std::vector<pki::Certificate> authorities;  // The content of ca.crt, which may be missing.
 };
 
-// The messages of all errors here are clauses with advice. A Secret that does not exist is kNotFound.
+// The parsed content of the Secrets. The message of each error in it is a clause with advice for the user. A
+// Secret that does not exist yields kNotFound.
 struct Inventory {
   // Tells where `authorities` come from.
   enum class Source {
@@ -31,8 +32,8 @@ struct Inventory {
   };
   Source source = Source::kNone;
   std::optional<Authorities> authorities;
-  // An error if the Secret of the authorities must not be written. Nothing may be derived from `authorities`
-  // then, except the credentials of the operator.
+  // An error if the Secret of the authorities must not be written, because it is damaged or has another
+  // owner. In that case, `authorities` may be used only for the operator's own credentials.
   Status frozen;
   NodeFiles nodes;
   // The authorities in the Secrets that the spec names. An entry is unset if the spec names none.
@@ -50,9 +51,9 @@ std::set<std::string> CertificateSecretNames(const ClusterResource& cluster);
 Inventory TakeInventory(const ClusterResource& cluster, const StoredSecrets& secrets, const Inventory& before,
                         int64_t now_ms);
 
-// Returns the content of the Secret NAME-ca-bundle. `inventory.authorities` must be set. If the Secret that a
-// listener names cannot be used, the bundle keeps the authorities that it has for that listener in `secrets`,
-// because the brokers keep the certificate too.
+// Returns the content of the Secret NAME-ca-bundle. `inventory.authorities` must be set. If a listener names
+// a Secret that is unusable, the brokers keep their old certificate, so the bundle keeps that listener's old
+// authorities from `secrets`.
 SecretFiles BuildCaBundle(const ClusterResource& cluster, const Inventory& inventory,
                           const StoredSecrets& secrets);
 

@@ -84,7 +84,7 @@ ListenerHosts FindListenerHosts(const ClusterResource& cluster, const Membership
     if (canonical.empty()) hosts.invalid.insert(host);
     if (!canonical.empty()) hosts.issued.insert(canonical);
   }
-  // A host that a wildcard covers would only cause a new certificate for each new broker.
+  // Drop the hosts that a wildcard already covers. Otherwise each new broker would cause a new certificate.
   std::erase_if(hosts.issued, [wildcards = hosts.issued](const std::string& host) {
     const size_t dot = host.find('.');
     return !host.starts_with('*') && dot != std::string::npos && wildcards.contains("*" + host.substr(dot));

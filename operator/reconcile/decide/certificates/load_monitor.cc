@@ -17,8 +17,9 @@ namespace dohle::reconcile {
 namespace {
 
 constexpr size_t kConcurrentChecks = 16;
-// The kubelet may handle the first request before it has seen the new Secret, so the request is repeated. The
-// first interval is longer than the two seconds in which a broker notices new files.
+// The kubelet may react to the changed annotation before it has seen the new Secret, so the monitor changes
+// the annotation repeatedly. The first interval is longer than the two seconds in which a broker notices new
+// files.
 constexpr Backoff kRefreshBackoff{absl::Seconds(3), absl::Minutes(10)};
 // Even without a request, the kubelet refreshes a volume within this time.
 constexpr absl::Duration kMaxLoadTime = absl::Minutes(3);
@@ -102,7 +103,7 @@ env::Task<void> LoadMonitor::Check(k8s::ObjectName name, const PodState* pod, bo
   if (!node.behind || pod->deleting || clock_.Now() < node.next_refresh) co_return;
   node.next_refresh = clock_.Now() + kRefreshBackoff.Delay(node.refreshes++);
   const k8s::ObjectMeta meta{name, pod->uid};
-  // After a failure, the volume is only refreshed later.
+  // An error is ignored, because it only delays the refresh of the volume.
   const Status patched = co_await k8s::SetAnnotation(
       &client_, k8s::kPods, meta, resources::kRefreshAnnotation, k8s::FormatMicroTime(clock_.WallTimeMs()));
   patched.IgnoreError();

@@ -1,8 +1,8 @@
 // Observes whether the nodes of a Cluster have loaded the current content of their Secret.
 //
-// The kubelet refreshes a Secret volume about once a minute, but also whenever the Pod changes. The monitor
-// therefore changes an annotation of each Pod that is behind. It queries a node until the node is up to date,
-// and again only after the node has restarted or the Secret has changed.
+// The kubelet refreshes a Secret volume about once a minute, but also whenever the Pod changes. To speed up
+// the refresh, the monitor changes an annotation of each Pod that still has old files. It queries a node
+// until the node is up to date, and again only after the node has restarted or the Secret has changed.
 //
 // LoadMonitor is not thread-safe. It must be used on one executor, and its tasks must not overlap.
 #pragma once
@@ -41,7 +41,8 @@ bool PageMatches(std::string_view page, const FileFingerprints& expected);
 struct LoadState {
   // A clause that names a node that may still have older files. It is empty if there is none.
   std::string obstacle;
-  // The ready Pods that have had older files ever since they started. They may not name their own host yet.
+  // The ready Pods that have had outdated files ever since they started. Their certificate may not include
+  // their own host name yet.
   std::vector<std::string> starting;
   // The ready Pods that have had older files for so long that something must be wrong.
   std::vector<std::string> stuck;

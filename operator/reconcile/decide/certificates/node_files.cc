@@ -34,7 +34,8 @@ std::string EncodeKeyStore(const std::optional<IssuedCertificate>& issued) {
   return issued->identity.key_pem + pki::ToPem(issued->identity.chain);
 }
 
-// The nodes, the operator and the tool do not check the hosts of this certificate, so it need not name each node.
+// Returns the hosts for the certificate that secures internal connections. The nodes, the operator and the
+// command-line tool do not verify its host names, so it need not name each node.
 std::vector<std::string> NodeHosts(const k8s::ObjectName& cluster) {
   return {fmt::format("{}.{}.svc", resources::HeadlessServiceName(cluster.name), cluster.ns),
           fmt::format("{}.{}.svc", resources::ControllerServiceName(cluster.name), cluster.ns)};
@@ -44,8 +45,9 @@ bool CanSign(const Authority& authority, int64_t now_ms) {
   return authority.has_key() && now_ms < authority.current.certificate().not_after_ms;
 }
 
-// A broker advertises its old address until it restarts, and a restarting broker has no address. A certificate
-// that is replaced ahead of its time therefore keeps its hosts. The next regular renewal drops them.
+// Adds the hosts of the `old` certificate to `hosts`, for a certificate that is replaced before its renewal
+// is due. They may still be needed, because a broker advertises its old address until it restarts, and has no
+// known address while it restarts. The next regular renewal drops them.
 void RetainHosts(const pki::Certificate& old, std::vector<std::string>* hosts) {
   const size_t limit = hosts->size() + kMaxRetainedHosts;
   for (const std::string& host : old.hosts) {
