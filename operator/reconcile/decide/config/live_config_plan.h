@@ -35,11 +35,13 @@ LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& r
 // Returns the ConfigMap that holds the record of the operator's settings.
 ObjectKey SettingsRecordOf(const ClusterResource& cluster);
 
-// Writes the updated record into the ConfigMap in `desired`, and returns the steps that change the dynamic
-// configuration, if any. `more` holds temporary settings in addition to the spec, namely the replication
-// throttle. The throttle gets its own step, because the brokers may reject a value in the spec. A removed
-// log.retention.ms stays set until all Pods run with the desired log.retention.hours and
-// log.retention.minutes.
+// Writes the updated record of the operator's settings into the ConfigMap in `desired`, and returns the steps
+// that change the dynamic configuration, if any. `more` holds temporary settings in addition to the spec,
+// namely the replication throttle.
+//
+// The throttle gets its own step, so that it is still set if the brokers reject a value from the spec. If
+// log.retention.ms is removed from the spec, it stays set until all Pods run with the desired
+// log.retention.hours and log.retention.minutes.
 std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const LiveObjects& live,
                                          const std::optional<ConfigValues>& observed,
                                          const ConfigValues& more, std::vector<DesiredObject>* desired);

@@ -52,9 +52,9 @@ bool CanRaiseMinInSyncReplicas(const ReplicationDefaultsInput& input) {
          });
 }
 
-// Returns the step that sets the cluster-wide min.insync.replicas to the default for the number of brokers.
-// The controller stores that value when the cluster is created, so a restart would not change it. The value
-// is raised from 1 whenever that is safe, but it is lowered from 2 only if the cluster has just `shrunk`.
+// Returns the step that sets the cluster-wide min.insync.replicas to the default for the current number of
+// brokers. A restart would not change that value, because the Kafka controller stores it when the cluster is
+// created. It is raised from 1 to 2 whenever that is safe, but lowered from 2 to 1 only if `shrunk` is true.
 std::optional<PlannedStep> ChangeMinInSyncReplicas(const ReplicationDefaultsInput& input, bool shrunk) {
   if (input.topology == nullptr || !input.topology->broker_defaults) return std::nullopt;
   if (ConfiguredInteger(input.cluster.spec, kMinInSyncReplicasKey)) return std::nullopt;
@@ -99,8 +99,9 @@ ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& 
     if (outdated.empty()) old_replicas = *started_with;
     outdated.push_back(pod.id);
   }
-  // A cluster that is too small for three replicas has as many brokers as its default replication factor. If
-  // fewer of them are outdated, the rolling restart has begun and must not be interrupted.
+  // Find out whether the rolling restart has already begun, in which case it must not be interrupted. Before
+  // it grew, the cluster had as many brokers as its old default replication factor. If fewer brokers than
+  // that are still outdated, one of them has already restarted.
   const bool restart_is_ahead = old_replicas < replicas && std::ssize(outdated) >= old_replicas;
   ReplicationDefaultSteps steps;
   std::string wait;

@@ -37,8 +37,8 @@ struct ReplicationDefaultsInput {
 struct ReplicationDefaultSteps {
   // The steps that raise or lower min.insync.replicas of the cluster and of the transaction log, if any are due.
   PlannedSteps change;
-  // The restarts that wait for steps 1 and 2 above. They do not count as part of a rolling restart, because
-  // replicas do not move during one.
+  // The restarts that wait for steps 1 and 2 above. They do not count as a rolling restart in progress,
+  // because that would stop the movement of replicas for which they wait.
   PlannedSteps delayed_restarts;
   std::vector<PendingRestart> due_restarts;  // All other restarts.
 };
@@ -48,9 +48,9 @@ struct ReplicationDefaultSteps {
 // - Step 1 is in progress or about to start, and the rolling restart has not begun.
 // - The result contains the change of min.insync.replicas.
 //
-// A step 2 that is not possible therefore delays no restart. That is the case if spec.config sets
-// min.insync.replicas, if a broker is not ready, or if a partition has exactly two replicas. Nothing is
-// delayed without a topology either.
+// If step 2 is not possible, it delays no restart. That is the case if spec.config sets min.insync.replicas,
+// if a broker is not ready, or if a partition has exactly two replicas. No restart is delayed without a
+// topology either.
 ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& input,
                                                 std::vector<PendingRestart> restarts);
 

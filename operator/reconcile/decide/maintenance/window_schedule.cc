@@ -16,8 +16,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// Daylight saving time can skip a weekly window once, so the next one may be two weeks away, and it may be
-// joined with further windows for up to a week.
+// The number of days for which windows are computed in advance. Daylight saving time can skip a weekly window
+// once, so the next one may be two weeks away. Adjacent windows can then extend it by up to another week.
 constexpr int kLookAheadDays = 22;
 
 struct Period {
@@ -74,7 +74,8 @@ api::WindowStatus WindowAt(const ClusterResource& cluster, api::WindowScope work
     if (period.start_ms <= joined.end_ms) joined.end_ms = std::max(joined.end_ms, period.end_ms);
   }
   const bool open = joined.start_ms <= now_ms;
-  // Windows that cover the whole week end only where the computation stopped.
+  // If the windows cover the whole week, the merged period ends only because the look-ahead does. Report no
+  // closing time then.
   const bool endless = absl::ToCivilDay(absl::FromUnixMillis(joined.end_ms), zone) > today + kLookAheadDays &&
                        joined.end_ms != open_until_ms;
   return {.open = open, .opens_ms = open ? 0 : joined.start_ms, .closes_ms = endless ? 0 : joined.end_ms};

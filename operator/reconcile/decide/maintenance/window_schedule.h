@@ -16,9 +16,10 @@
 namespace dohle::reconcile {
 
 // Returns the state of the windows at `now_ms` for each of the two scopes, restarts and rebalancing. Returns
-// nothing if the Cluster has no spec.maintenance. Work to which no window applies is always allowed, so its
-// scope is reported as open. Windows that overlap or touch count as one, and so does the period that
-// resources::kOpenWindowAnnotation opens. The spec must be valid.
+// nothing if the Cluster has no spec.maintenance. The spec must be valid.
+//
+// If no window applies to a scope, that work is always allowed, and the scope is reported as open. Windows
+// that overlap or touch are merged, including the period that resources::kOpenWindowAnnotation opens.
 std::optional<api::MaintenanceStatus> WindowsAt(const ClusterResource& cluster, int64_t now_ms);
 
 // Returns the next time at which a window opens or closes, or nothing if that never happens.

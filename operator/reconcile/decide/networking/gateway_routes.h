@@ -55,9 +55,10 @@ env::Task<ObservedRoutes> ListRoutes(k8s::Client* client, k8s::ObjectName cluste
 // Adds the routes of all brokers in `membership`, unless their kind could not be listed. The
 // function is pure.
 //
-// It also blocks the Pod of a new broker while the Gateway accepts the bootstrap route but not that broker's
-// route. Otherwise the broker would receive partitions that external clients cannot reach. A broker is new if
-// `topology` is known and does not list it, so a Gateway never keeps an existing broker from restarting.
+// The function also blocks the Pod of a new broker while the Gateway has accepted the bootstrap route but not
+// that broker's route. Otherwise the broker would receive partitions that external clients cannot reach. A
+// broker counts as new only if `topology` is known and does not list it, so a Gateway never keeps an existing
+// broker from restarting.
 void AddRoutes(const ClusterResource& cluster, const Membership& membership, const ObservedRoutes& observed,
                const Topology* topology, NodeDecisions* decisions);
 

@@ -66,7 +66,8 @@ class PolicyBuilder {
         // The dot prevents a collision with the policy of another Cluster, whose name contains no dot.
         name_(fmt::format("{}.{}s", cluster.meta.name.name, component)) {}
 
-  // A running Pod must be added after the desired Pod of the same name, because its labels are the real ones.
+  // If there are a desired and a running Pod of the same name, add the running one last. The later call wins,
+  // and only the running Pod's labels decide which policies apply.
   void AddPod(const Json& pod) {
     const Json& labels = ElementsAt(pod, "metadata.labels");
     const std::string label(resources::kComponentLabel);
@@ -82,7 +83,8 @@ class PolicyBuilder {
 
   DesiredObject Build() {
     if (component_ == resources::kBrokerComponent) AddListeners();
-    // The plan of a restore lists all topics and Users.
+    // The Pod that prepares a restore lists all topics and Users on its metrics port, so only the operator
+    // may connect to it.
     AddPort(api::kMetricsPort,
             component_ == resources::kRestoreComponent ? "[]" : cluster_.spec.network_policy.metrics_peers,
             /*for_operator=*/true);
@@ -103,7 +105,8 @@ class PolicyBuilder {
                                             resources::Ownership::kOwned, component_);
     body["spec"] = {
         {"podSelector", std::move(selector)}, {"policyTypes", Json::array({"Ingress"})}, {"ingress", rules}};
-    // The comparison with the stored policy ignores extra fields, so only the digest reveals a removed one.
+    // The comparison with the stored policy ignores fields that only the stored policy has. The digest lets
+    // the operator notice when a field must be removed.
     resources::AddDesiredStateDigest(&body);
     return {k8s::kNetworkPolicies, std::move(body)};
   }
@@ -137,7 +140,9 @@ class PolicyBuilder {
     if (for_operator && (!peers.empty() || IsIsolatedByOthers())) AdmitOperator(port);
   }
 
-  // The port is an internal one, or it belongs to a removed listener that old Pods still serve.
+  // Handles a port that the spec does not mention. It is either an internal port, or it belongs to a removed
+  // listener that old Pods still serve. In the second case, it keeps the rule that the stored policy has for
+  // it.
   void AddPortOutsideOfSpec(int64_t port) {
     if (port == api::kReplicationPort || port == api::kControllerPort) return AdmitOperator(port);
     const OwnedObject* stored = FindLive(live_, k8s::kNetworkPolicies, {subject_.ns(), name_});
@@ -159,7 +164,8 @@ class PolicyBuilder {
   void AdmitOperator(int64_t port) {
     Json& peers = peers_.try_emplace(port, Json::array()).first->second;
     const auto& pods = subject_.options.operator_pods;
-    // An operator that runs outside of Kubernetes cannot be selected, and must not lock itself out.
+    // If the operator runs outside of Kubernetes, no selector can match it. Open the port to all peers, so
+    // that the operator does not lock itself out.
     if (!pods) return unrestricted_.push_back(TcpPort(port));
     peers.push_back({{"namespaceSelector", {{"matchLabels", {{"kubernetes.io/metadata.name", pods->ns}}}}},
                      {"podSelector", {{"matchLabels", {{pods->label, pods->value}}}}}});
@@ -175,8 +181,8 @@ class PolicyBuilder {
            });
   }
 
-  // Returns all ports that have no peers. The ranges cover sidecars and service meshes. The known ports are
-  // listed separately, because some network plugins ignore endPort.
+  // Returns all ports for which no peers are specified. Port ranges cover the unknown ports of sidecars and
+  // service meshes. The known ports are listed individually, because some network plugins ignore endPort.
   Json OpenPorts() const {
     std::set<int64_t> gaps = open_;
     for (const auto& [port, peers] : peers_) gaps.insert(port);

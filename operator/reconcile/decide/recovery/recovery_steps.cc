@@ -22,7 +22,8 @@ std::string Announcement(int64_t generation) {
 
 std::string RequestFor(const RecoveryState& state, int32_t node) {
   if (state.request && state.request->survivor == node) return state.status.request;
-  // The survivor may already have started, so old voters that return must not accept writes in the meantime.
+  // The other nodes learn the new generation as soon as the recovery is approved. The survivor may already
+  // have started the new quorum, so old voters that return must not accept writes.
   return Announcement(state.request ? state.request->generation : state.status.generation);
 }
 
@@ -41,12 +42,14 @@ PlannedStep RecoveryStatusStep(const RecoveryState& state, const ClusterResource
       state.may_return ? "too few voters of the metadata quorum respond; if they cannot be started again"
                        : "the metadata quorum has lost its majority and cannot elect a leader; to rebuild it",
       cluster.meta.name.name, cluster.meta.name.ns, state.status.plan);
-  // The cause that keeps the voters down is the better advice, because removing it loses nothing.
+  // If the voters may still return, keep this step in the background. The status should rather show why they
+  // are down, because fixing that loses no data.
   if (state.may_return) return BlockedStep(description, Obstacle::Intended(advice), Priority::kBackground);
   return BlockedStep(description, Obstacle::NeedsUser(advice, kReasonQuorumLost));
 }
 
-// Only a new Cluster resource founds a quorum, so deleting this one is the user's consent to give up its data.
+// Returns the blocked step for a Cluster whose nodes have all lost the metadata. The operator forms a new
+// quorum only for a new Cluster resource, so the user consents to the loss of the data by deleting this one.
 PlannedStep LostMetadataStep(const ClusterResource& cluster) {
   const bool has_backup = cluster.spec.object_storage && cluster.spec.object_storage->backup;
   const std::string obstacle = fmt::format(
@@ -63,7 +66,8 @@ PlannedStep LostMetadataStep(const ClusterResource& cluster) {
                      Obstacle::NeedsUser(obstacle, kReasonAllVolumesLost));
 }
 
-// The ordinary update of a Pod waits while that Pod needs a restart, so this step patches only the annotation.
+// Returns a step that patches only the recovery annotation of a Pod. The ordinary update cannot deliver it,
+// because that update waits while the Pod needs a restart.
 PlannedStep DeliveryStep(const PodState& state, const std::string& request) {
   DesiredObject pod{k8s::kPods, k8s::NewObject(k8s::kPods, PodKey(state).name)};
   pod.body["metadata"]["uid"] = state.uid;
@@ -73,8 +77,9 @@ PlannedStep DeliveryStep(const PodState& state, const std::string& request) {
   return step;
 }
 
-// A survivor that is only a broker needs a Pod with the controller role, and the dedicated controllers need Pods
-// that look for the leader among the brokers. The survivor comes last, because its start ends the recovery.
+// If the survivor is only a broker, returns the steps that recreate Pods so that it can lead the quorum. Its
+// own Pod needs the controller role, and the dedicated controllers need Pods that look for the leader among
+// the brokers. The survivor's Pod is deleted last, because its start ends the recovery.
 PlannedSteps RoleChangeSteps(int32_t survivor, const Nodes& nodes) {
   const PodState& own = nodes[survivor].pod;
   if (!own.exists() || own.controller || own.deleting) return {};

@@ -1,8 +1,11 @@
-// Turns the state of a quorum recovery into steps. The functions are pure.
+// If the metadata quorum has permanently lost its majority, a recovery rebuilds it from the log of one node,
+// called the survivor. Each recovery has a number, called its generation. This file turns the state of a
+// recovery into steps. The functions are pure.
 //
-// A node reads its request from an annotation of its Pod and restarts inside its container. The Pod stays, because
-// it may be all that keeps a deleted claim alive. From the approval on, every Pod carries the new generation, so that
-// a voter that returns with an older log cannot form a second quorum.
+// A node reads the recovery request from an annotation of its Pod, and restarts inside its container. The Pod
+// is not recreated, because it may be all that keeps a deleted claim from disappearing. Once the user has
+// approved the recovery, every Pod carries the new generation, so that a voter which returns with an older
+// log cannot form a second quorum.
 #pragma once
 
 #include <string_view>
@@ -16,16 +19,16 @@
 
 namespace dohle::reconcile {
 
-// Returns the generation of the last finished recovery, as the claims record it or the quorum shows it. Unlike
-// the status, both outlive the Cluster resource. `topology` may be null.
+// Returns the generation of the last finished recovery, according to the claims and to the quorum. The status
+// is not used, because it is lost when the Cluster resource is recreated. `topology` may be null.
 int64_t KnownGeneration(const Nodes& nodes, const Topology* topology);
 
-// Gives the brokers the controller role if the survivor is a broker. After the recovery, the ordinary switch to
-// dedicated controllers takes the role away again (see membership.h).
+// If the survivor is a broker and not a dedicated controller, gives the brokers the controller role. After
+// the recovery, the ordinary switch to dedicated controllers takes that role away again (see membership.h).
 void LetSurvivorVote(const RecoveryState& state, Membership* membership);
 
-// Annotates the Pods, so that a new Pod has its request before its node starts. It also records the generation on the
-// claims.
+// Puts the recovery request into an annotation of each desired Pod, so that a new Pod has it before its node
+// starts. Also records the generation on the claims.
 void AddRecoveryRequests(const RecoveryState& state, const ClusterResource& cluster,
                          std::span<const resources::Member> members, NodeDecisions* decisions);
 

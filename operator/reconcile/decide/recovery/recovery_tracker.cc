@@ -45,8 +45,9 @@ void RecoveryTracker::FollowRequest(const RecoveryInput& input) {
     has_leader = has_leader || node.leads;
     if (node.node == request_->survivor) survivor_moved_on = node.end_offset != request_->end_offset;
   }
-  // A leader of the old quorum is not enough to withdraw the request. A silent survivor may have carried it out,
-  // and would later replace whatever that quorum has acknowledged.
+  // Do not withdraw the request just because the old quorum has a leader again. A survivor that does not
+  // respond may already have carried it out, and would later overwrite whatever the old quorum has
+  // acknowledged. The survivor must also report that its log has changed.
   if (generation_ >= request_->generation || (has_leader && survivor_moved_on)) request_.reset();
 }
 

@@ -1,12 +1,14 @@
-// RecoveryTracker follows the recovery of one Cluster's metadata quorum through these phases:
-// - Observing: The quorum lacks a majority, but nodes may only be restarting, or are down with intact volumes. In the
-//   second case, the status has a plan id for a user who knows that these nodes will not return.
-// - Proposed: The proposal has stayed the same for a while. Its plan id waits for approval.
-// - Recovering: The plan was approved, and the survivor has not carried it out yet.
+// RecoveryTracker follows the recovery of one Cluster's metadata quorum. A recovery rebuilds the quorum from
+// the log of one node, called the survivor. It has these phases:
+// - Observing: The quorum lacks a majority, but the missing nodes may only be restarting, or are down with
+//   intact volumes. In the second case, the status already has a plan id, which a user can approve who knows
+//   that these nodes will not return.
+// - Proposed: The proposed recovery has stayed the same for a while, and its plan id waits for approval.
+// - Recovering: The user has approved the plan, and the survivor has not carried it out yet.
 //
-// The plan id covers the generation and the survivor's log, so an approval never matches a later recovery. The
-// status stores the approved request, so another operator process can continue. The class performs no I/O and is
-// not thread-safe.
+// The plan id is derived from the number of the recovery (its generation) and from the survivor's log, so an
+// approval never matches a later recovery. The status stores the approved request, so another operator
+// process can continue. The class performs no I/O and is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +29,8 @@ namespace dohle::reconcile {
 using QuorumReportFetcher = std::function<env::Task<std::vector<recovery::Report>>(
     std::vector<env::Endpoint>, std::function<Status(size_t)> admit)>;
 
-// The time for which a proposal must stay the same. It is longer if some nodes do not respond.
+// A recovery is proposed to the user only after the proposal has stayed the same for this long. The second
+// value applies if some nodes do not respond.
 inline constexpr int64_t kProposalDelayMs = 3'000, kSilentNodeProposalDelayMs = 30'000;
 
 struct RecoveryInput {
@@ -57,8 +60,9 @@ class RecoveryTracker {
   void FollowRequest(const RecoveryInput& input);
   RecoveryState Propose(const RecoveryInput& input);
 
-  int64_t generation_ = 0;           // The generation of the last finished recovery.
-  int64_t approved_generation_ = 0;  // It also counts a request that was withdrawn.
+  int64_t generation_ = 0;  // The generation of the last finished recovery.
+  // The highest generation that was ever approved, even if its request was later withdrawn.
+  int64_t approved_generation_ = 0;
   std::optional<recovery::Request> request_;
   std::string plan_;
   int64_t plan_since_ms_ = 0;

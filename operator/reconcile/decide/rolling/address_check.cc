@@ -27,7 +27,8 @@ void AddressCheck::Observe(const ClusterResource& cluster, std::span<const PodSt
     } else if (broker == nullptr || broker->fenced || pod.deleting || cluster.spec.hibernated) {
       continue;
     } else if (broker->silent || !pod.container_running) {
-      // The topology is older than the Pod, so a response may have come from the previous Pod.
+      // The topology was observed before the Pods. If the container is not running yet, the broker's response
+      // must have come from the previous Pod.
       unreached_.push_back({pod.id, resources::NodeHost(name.name, name.ns, pod.id.value())});
       continue;
     } else {

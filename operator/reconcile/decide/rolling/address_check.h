@@ -1,8 +1,10 @@
-// Holds back the steps that rely on a broker with a new Pod until the broker is reachable at its advertised address.
+// After a broker has got a new Pod, this class delays the steps that rely on the broker until it is reachable
+// at its advertised address.
 //
-// A Pod is ready when it reaches the others. That does not show that they reach it, because each Node must first learn
-// where the broker's Service leads. The operator's own requests to that address are the evidence. The active controller
-// also refuses a restart permit while a node cannot reach a voter (broker/controller/restart_permits.h).
+// A Pod becomes ready when its broker can reach the other nodes. That does not show that they can reach it,
+// because each Kubernetes Node must first learn the new endpoint of the broker's Service. The operator
+// therefore waits until its own requests to that address succeed. As a second check, the active controller
+// refuses to permit a restart while some node cannot reach a voter (broker/controller/restart_permits.h).
 //
 // Use one AddressCheck for each Cluster. It is not thread-safe and must be used on one executor.
 #pragma once
@@ -21,20 +23,23 @@
 
 namespace dohle::reconcile {
 
-// The other Nodes get this much more time than the operator's Node, but at most spec.roll.clientReconnectSeconds.
+// Once the operator has reached a broker, the other Kubernetes Nodes get this long to learn the route too.
+// The wait never exceeds spec.roll.clientReconnectSeconds.
 inline constexpr int64_t kRoutePropagationMs = 3'000;
 
 class AddressCheck {
  public:
-  // Call it in each pass before the other methods. `pods` belong to all nodes, and `topology` is null if the cluster could not be observed.
+  // Call this method in each pass before the others. `pods` are the Pods of all nodes, and `topology` is null
+  // if the cluster could not be observed.
   void Observe(const ClusterResource& cluster, std::span<const PodState> pods, const Topology* topology,
                int64_t monotonic_ms);
 
   // Returns true if a broker serves, but has not responded at its address since its Pod was created.
   bool has_unreached() const { return !unreached_.empty(); }
 
-  // While a broker is unreached, makes these runnable steps wait: preferred elections, reassignments that include the
-  // broker, and the deletion of another node's ready Pod. Elections also wait for kRoutePropagationMs afterwards.
+  // While a broker has not responded at its address, blocks the runnable steps that rely on it. These are
+  // preferred leader elections, reassignments that include the broker, and the deletion of another node's
+  // ready Pod. Elections stay blocked for kRoutePropagationMs after the broker's first response.
   void Hold(PlannedSteps* steps) const;
 
  private:

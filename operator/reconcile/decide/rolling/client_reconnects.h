@@ -24,14 +24,14 @@ class ClientReconnects {
   // Records which brokers are ready. Call it in each pass before the other methods. `now_ms` is the wall-clock time.
   void Observe(const ClusterResource& cluster, std::span<const PodState> brokers, int64_t now_ms);
 
-  // Returns true while clients may still be waiting to reconnect to a broker. That includes a broker that is not
-  // ready yet, because an eviction could follow its return before the next pass. The result is always false for a
-  // single broker and for a hibernating Cluster, whose clients lose all connections anyway.
+  // Returns true while clients may still be waiting to reconnect to a broker. It is also true while a broker
+  // is not ready yet, because another Pod could be evicted right after that broker returns and before the
+  // next pass. The result is always false for a single broker and for a hibernating Cluster, whose clients
+  // lose all connections anyway.
   bool pending() const { return absent_ || !returned_.empty(); }
 
-  // Makes the runnable steps that delete the Pod of a ready broker wait if another broker has just
-  // returned. The steps of a wave must be in one list,
-  // so that they stay together.
+  // If a broker has just returned, blocks the runnable steps that delete the Pod of another ready broker.
+  // Pass all restarts of a wave in one list, so that they are blocked together.
   void Hold(PlannedSteps* steps) const;
 
  private:

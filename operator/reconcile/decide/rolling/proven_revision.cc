@@ -24,7 +24,8 @@ constexpr const char* kTarget = "target";      // The digest of the latest spec.
 // The name of a Pod with this suffix maps to its RevisionRefusal for the latest spec.
 constexpr std::string_view kRefusalSuffix = ".refusal";
 
-// The times for which a Pod may be unready or unschedulable before its revision is suspected.
+// A Pod's revision is suspected of being faulty once the Pod has been unready for the first of these times,
+// or unschedulable for the second.
 constexpr int64_t kStartPatienceMs = 120'000;
 constexpr int64_t kSchedulingPatienceMs = 30'000;
 constexpr int64_t kRestartsOfBrokenRevision = 3;
@@ -45,7 +46,8 @@ bool KeepsProvenRevision(const PodState& pod, bool recreated, std::span<const Po
   if (std::ranges::any_of(updated, [](const PodState& other) { return !other.problem_reason.empty(); }))
     return true;
   if (!recreated && std::ranges::all_of(updated, &PodState::ready)) return false;
-  // A node with the new revision may only be waiting for a quorum, so this wait must end.
+  // The Pods with the new revision may be unready only because they are waiting for this node to form a
+  // quorum. The node therefore keeps its revision only for a limited time.
   const int64_t unready_ms = now_ms - (pod.ready_since_ms > 0 ? pod.ready_since_ms : pod.started_ms);
   if (pod.problem_reason == kReasonUnschedulable) return unready_ms < kSchedulingPatienceMs;
   return pod.problem_reason.empty() && unready_ms < kStartPatienceMs;
@@ -83,7 +85,8 @@ std::vector<DesiredObject> ProvenRevision::ProvenObjects(int32_t id, bool curren
   ClusterResource earlier = cluster_;
   api::ClusterSpec& spec = earlier.spec = *proven_;
   spec.restore = cluster_.spec.restore;
-  // The zones of the members refer to the current label.
+  // The nodes were assigned to zones by the current spec.rackTopologyKey, so use zones only if the proven
+  // spec has the same key.
   spec.zones.clear();
   if (spec.rack_topology_key == cluster_.spec.rack_topology_key) spec.zones = cluster_.spec.zones;
   // The stages of internal TLS only work with the listeners and the authorisation that they were planned for.
@@ -93,7 +96,8 @@ std::vector<DesiredObject> ProvenRevision::ProvenObjects(int32_t id, bool curren
   }
   if (!spec.controllers.dedicated() || !cluster_.spec.controllers.dedicated())
     spec.controllers = cluster_.spec.controllers;
-  // Topics may already be tiered, and a failing object store keeps no node from starting.
+  // If object storage was added since the proven spec, a recreated Pod gets it anyway. Topics may already be
+  // tiered, and a failing object store does not keep a node from starting.
   if (!spec.object_storage && !membership_.nodes[id].pod.exists()) {
     spec.object_storage = cluster_.spec.object_storage;
     if (!resources::CheckArchiveDirectory(spec, options_).empty()) {
@@ -115,7 +119,8 @@ std::vector<DesiredObject> ProvenRevision::ProvenObjects(int32_t id, bool curren
 std::optional<DesiredObject> ProvenRevision::ProvenPod(const DesiredObject& pod,
                                                        std::vector<DesiredObject>* needed) const {
   const ObjectKey pod_key = KeyOf(pod);
-  // The Services follow the spec at once, so the old listeners may have become unreachable.
+  // Try the proven listeners first, and then the current ones. The Services follow the new spec at once, so
+  // the proven listeners may have become unreachable.
   for (const bool current_listeners : {false, true}) {
     const std::vector<DesiredObject> objects = ProvenObjects(NodeOf(pod), current_listeners);
     DesiredObject old = *std::ranges::find(objects, pod_key, &KeyOf);
@@ -154,7 +159,7 @@ void ProvenRevision::PlanUpdatedPod(const PodState& pod, const DesiredObject& ne
   if (refusal.attempts.insert(pod.uid).second) {
     refusal.cause = StatusText("the new " + pod.problem_message);
     refusal.awaits_room = true;
-    return;  // The refusal must be recorded before its evidence is deleted.
+    return;  // Record the refusal before the Pod is deleted, because the Pod is its only evidence.
   }
   returns_.push_back(
       DeleteStep(Intent::kDelete, pod, "ReplacePod",
@@ -217,7 +222,8 @@ std::set<int32_t> ProvenRevision::KeptNodes() const {
   for (const PodState& pod : outdated_) {
     const bool recreated = pod.withheld_revision == resources::Digest(wanted_);
     if (!KeepsProvenRevision(pod, recreated, updated_, now_ms_)) continue;
-    // A Pod with an earlier, faulty revision has nothing to lose.
+    // Keep the node only if its Pod really has the proven revision. A Pod from an earlier, faulty change
+    // loses nothing by being updated.
     const std::vector<DesiredObject> objects = ProvenObjects(pod.id.value(), false);
     if (recreated || HasSettingsOf(pod, *std::ranges::find(objects, PodKey(pod), &KeyOf)))
       kept.insert(pod.id.value());
@@ -236,7 +242,8 @@ std::map<std::string, std::string> ProvenRevision::NextRecord(bool healthy, cons
   }
   std::map<std::string, std::string> next = record_;
   if (next.empty()) return next;
-  // A user who changes a stopped Cluster expects it to start with that change, and no client can be harmed.
+  // If the user changes the spec of a stopped Cluster, forget the proven spec. The user expects the Cluster
+  // to start with the change, and no client can be harmed.
   if (std::exchange(next[kTarget], target) != target && running == 0) return {{kTarget, target}};
   std::erase_if(next, [](const auto& entry) { return entry.first.ends_with(kRefusalSuffix); });
   for (const auto& [pod, refusal] : refusals_) next[pod + std::string(kRefusalSuffix)] = refusal.Text();
@@ -248,7 +255,8 @@ std::map<std::string, std::string> ProvenRevision::NextRecord(bool healthy, cons
     const Wish* restart = step.restart();
     if (!proven_ || restart == nullptr || restart->replacement == nullptr) continue;
     if (step.runnable()) next[restart->key.name.name] = restart->uid;
-    // A restart that was announced may have been refused, and its Pod must not follow a failing one.
+    // A restart that was recorded earlier may have been refused since. While an updated Pod is not ready,
+    // remove it from the record, so that its Pod does not get the failing revision if it is recreated.
     if (!step.runnable() && std::ranges::any_of(updated_, [](const PodState& pod) { return !pod.ready; }))
       next.erase(restart->key.name.name);
   }
@@ -276,13 +284,15 @@ void ProvenRevision::Record(bool healthy, bool stale, PlannedSteps* plan) const 
     step.description.reason =
         "the Pod returns with the last revision that worked, because the new one is unproven";
   }
-  // A new Pod must not take the room that a node has just left in a quota.
+  // Create the Pods of returning nodes first. A new node's Pod could otherwise take their share of a
+  // ResourceQuota.
   if (node_returns) std::ranges::for_each(newcomers, &PlannedStep::Postpone);
   const std::map<std::string, std::string> next = NextRecord(healthy, *plan);
   if (stale || next == record_) return;
   PlannedStep step = RecordStep(cluster_, live_, key().name.name, next,
                                 "the operator records which revision of the Pods has worked");
-  // The Cluster is only reported as up to date once it could return to this revision.
+  // If this step records the current spec as proven, the Cluster is reported as up to date only after it has
+  // succeeded. Other updates of the record run in the background.
   if (!next.contains(kProvenSpec) || next.at(kProvenSpec) != wanted_) step.priority = Priority::kBackground;
   plan->insert(std::ranges::find_if(*plan, restarts), std::move(step));
 }

@@ -1,14 +1,18 @@
-// Confines an unproven change of the Pods to the nodes that the rolling restart has chosen for it.
+// Keeps a faulty change of the Pods from spreading to nodes that the rolling restart has not reached yet.
+// Without this class, any Pod that is recreated during a rolling restart, for example after an eviction,
+// would get the untested spec.
 //
-// A ConfigMap records the last spec with which all nodes were ready, and the Pods that the rolling restart is
-// replacing. Any other Pod that is recreated is built from the recorded spec, including its server.properties.
-// The record holds a spec instead of Pods, because the quorum and the addresses must always be current.
+// A ConfigMap, called the record, stores the "proven" spec, which is the last one with which all nodes were
+// ready. It also lists the Pods that the rolling restart is replacing. Any other Pod that is recreated is
+// built from the proven spec, including its server.properties. The record holds a spec instead of whole Pods,
+// because the quorum and the addresses in a Pod must always be current.
 //
-// If Kubernetes rejects the new Pod of a chosen node or finds no room for it, that node returns to the recorded spec
-// too. The ConfigMap records the refusal, and the rolling restart halts until refused_revision.h allows another attempt.
+// If Kubernetes rejects a new Pod of the rolling restart or cannot schedule it, that node also returns to the
+// proven spec. The record notes the refusal, and the rolling restart halts until refused_revision.h allows
+// another attempt.
 //
-// The recorded spec may have stopped working. A node therefore still gets the new revision if Kubernetes
-// rejects its old Pod, or if that Pod does not become ready (see KeepsProvenRevision()).
+// The proven spec may itself have stopped working. A node therefore still gets the new revision if Kubernetes
+// rejects the Pod with the proven one, or if that Pod does not become ready (see KeepsProvenRevision()).
 //
 // ProvenRevision performs no I/O and is not thread-safe. Create one for each reconcile pass.
 #pragma once
@@ -30,10 +34,12 @@
 
 namespace dohle::reconcile {
 
-// A rolling restart updates a Pod that is not ready at once, because the change may repair it. Returns true if
-// `pod`, which has the proven revision, is exempt from that because the change is the likelier cause.
-// `updated` are the Pods with the new revision. `recreated` is true if the Pod was created after the
-// change. `now_ms` is the wall-clock time.
+// Normally, a rolling restart updates a Pod that is not ready at once, because the change may repair it.
+// Returns true if `pod`, which has the proven revision, should keep that revision instead, because the change
+// is more likely the cause of the trouble than its cure.
+//
+// `updated` are the Pods with the new revision. `recreated` is true if `pod` was created after the change.
+// `now_ms` is the wall-clock time.
 bool KeepsProvenRevision(const PodState& pod, bool recreated, std::span<const PodState> updated,
                          int64_t now_ms);
 
@@ -47,8 +53,9 @@ class ProvenRevision {
   // Returns the ConfigMap that holds the record.
   ObjectKey key() const;
 
-  // Gives the missing Pods in `desired` the proven revision, and adds the trial Pods. It must be called before the
-  // following methods.
+  // Changes the Pods in `desired` that do not exist to the proven revision, unless the rolling restart is
+  // replacing them. It also adds the trial Pods that test whether the new revision can be scheduled. Call it
+  // before the following methods.
   void RestorePods(std::vector<DesiredObject>* desired);
 
   // Returns the nodes for which KeepsProvenRevision() is true, and those that may not try the new revision again yet.
@@ -60,20 +67,21 @@ class ProvenRevision {
   // Returns the steps that delete the new Pods for which no Node has room.
   const PlannedSteps& returns() const { return returns_; }
 
-  // Adds the update of the record to `plan`, so that a Pod is recorded before it is restarted. `healthy` is true if
-  // the cluster responds. `stale` is true while an earlier update has not been observed, and no Pod is
-  // created or restarted then.
+  // Adds the step that updates the record to `plan`, ahead of the restarts, so that a Pod is listed in the
+  // record before it is restarted. `healthy` is true if the cluster responds. `stale` is true while the cache
+  // does not show an earlier update of the record. No Pod is created or restarted then.
   void Record(bool healthy, bool stale, PlannedSteps* plan) const;
 
  private:
   // Returns the objects that node `id` would have with the proven spec. With `current_listeners`, the
   // listeners come from the current spec instead.
   std::vector<DesiredObject> ProvenObjects(int32_t id, bool current_listeners) const;
-  // Returns the proven revision of `pod`, if that differs and can work. Adds the ConfigMap that it mounts to `needed`.
+  // Returns `pod` as the proven spec would build it, or nothing if that Pod is identical or cannot work. Adds
+  // the ConfigMap that the result mounts to `needed`.
   std::optional<DesiredObject> ProvenPod(const DesiredObject& pod, std::vector<DesiredObject>* needed) const;
   bool IsProvenNode(int32_t id) const;
-  // These plan for a node whose Pod is missing, has the new revision, or has an older one. `next` is the new revision.
-  // They add further objects to `needed`.
+  // These three methods handle a node whose Pod is missing, has the new revision, or has an older one. `next`
+  // is the desired Pod with the new revision. They add any further objects that must exist to `needed`.
   void PlanMissingPod(DesiredObject* next, std::vector<DesiredObject>* needed);
   void PlanUpdatedPod(const PodState& pod, const DesiredObject& next, std::vector<DesiredObject>* needed);
   void PlanOutdatedPod(const PodState& pod, const DesiredObject& next, std::vector<DesiredObject>* needed);

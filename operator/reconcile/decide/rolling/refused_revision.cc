@@ -91,12 +91,13 @@ DesiredObject RoomTrialPod(const ClusterResource& cluster, const DesiredObject& 
   metadata["labels"].erase(std::string(resources::kControllerIdLabel));
   Json& spec = trial.body["spec"];
   for (const char* field : {"hostname", "subdomain", "topologySpreadConstraints"}) spec.erase(field);
-  // The running Pod would repel the trial from the very Node that it will vacate.
+  // Drop an unchanged anti-affinity. It would keep the trial Pod off the Node of the running Pod, although
+  // that Node will be free when the real Pod is replaced.
   const std::string repulsion = "affinity.podAntiAffinity";
   if (spec.contains("affinity") && PodField(next.body, repulsion) == PodField(proven, repulsion))
     spec["affinity"].erase("podAntiAffinity");
-  // The claims stay, because they restrict the Nodes, but no container mounts them. The kubelet waits for a ConfigMap
-  // that never exists.
+  // Keep the claims as volumes, because they restrict the possible Nodes, but do not mount them. The
+  // containers mount a ConfigMap that does not exist instead, so the kubelet never starts them.
   Json volume, mounts;
   volume["name"] = mounts[0]["name"] = "dohle-trial";
   volume["configMap"]["name"] = name;

@@ -20,7 +20,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// The time for which a Pod may be unready while its node still serves, before it is restarted out of turn.
+// If a node still serves but its Pod has been unready for this long, it may be restarted before its turn.
 constexpr int64_t kSettleMs = 30'000;
 
 bool IsUnderReplicated(const PartitionInfo& partition) {
@@ -197,8 +197,9 @@ class RollPlanner {
                                       CountText(plan_.preferred_elections.size(), "partition"));
       return;
     }
-    // NextWave() keeps min.insync.replicas only for partitions that have an in-sync replica to spare. No
-    // partition may lack one merely because a replica is still catching up.
+    // NextWave() preserves min.insync.replicas only for partitions that have an in-sync replica to spare. All
+    // replicas must therefore have caught up, so that no partition lacks a spare one just because a replica
+    // lags.
     if (DOHLE_RULE(restart_waits_for_replicas)) DOHLE_CHECK(CountUnderReplicated(*topology_) == 0);
     const NodeId controller = topology_->quorum.leader;
     Wave wave = NextWave(*topology_, Outdated(), static_cast<size_t>(std::max(1, limits_.max_unavailable)),

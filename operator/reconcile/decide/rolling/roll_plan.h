@@ -20,7 +20,8 @@ struct RollNode : PodState {
   bool restart = false;   // True if the Pod differs from the desired state and needs a restart.
   bool changing = false;  // True if the operator has changed the Pod but has not observed the change yet.
   bool first = false;     // True if the node restarts before the other ready nodes that need a restart.
-  bool keep = false;      // True if the node must not restart out of turn (see proven_revision.h).
+  // True if the node must not be restarted early for being unready (see proven_revision.h).
+  bool keep = false;
 };
 
 struct RollLimits {
@@ -37,26 +38,29 @@ struct RollLimits {
 struct RollPlan {
   std::vector<NodeId> wave;  // The nodes to restart now, in this order.
   Intent intent = Intent::kRestart;
-  bool serves = true;  // False if the nodes of `wave` are not known to serve, or if it is the only broker.
+  // False if no node of `wave` is known to serve, or if `wave` is the cluster's only broker.
+  bool serves = true;
   std::string wave_reason;  // The reason why these brokers were chosen, or "" for controllers.
   std::string wait_reason;  // The reason why the remaining nodes may not restart yet.
   // The partitions (topic and index) whose preferred leader must be elected before the next wave starts. Such
   // elections also follow the last wave.
   std::vector<std::pair<std::string, int32_t>> preferred_elections;
-  // A problem that must be resolved before the rolling restart can continue, or "" if there is none. `wave`
-  // must be carried out even during a halt, because restarting an unready node may repair it.
+  // A problem that must be resolved before the rolling restart can continue, or "" if there is none. The
+  // caller must restart `wave` even if this is set, because restarting an unready node may repair it.
   std::string halted;
 
-  // Returns true if the wave has nodes that serve, and is not just the only broker.
+  // Returns true if the restart needs the active controller's permit. That is the case if some node of the
+  // wave serves, unless it is the cluster's only broker.
   bool needs_permit() const { return !wave.empty() && serves; }
 };
 
 // Returns the next step. Nodes that are already down restart first, and the active controller restarts last.
 //
 // `nodes` lists the desired nodes of one role, sorted by ID. `topology` must have been observed before
-// `nodes`, and it is null if the cluster could not be observed. `now_ms` is the wall-clock time. `hold` and
-// `pause` are reasons not to restart ready nodes regardless of the topology, or "". `hold` is a problem (see
-// roll_health.h) and is reported as a halt. `pause` is another operation that has precedence. The broker of a
+// `nodes`, and it is null if the cluster could not be observed. `now_ms` is the wall-clock time.
+//
+// If `hold` or `pause` is not empty, no ready node restarts. `hold` describes a problem (see roll_health.h)
+// and is reported as a halt. `pause` describes another operation that has precedence. The broker of a
 // single-broker cluster is restarted without any of these checks.
 RollPlan PlanRoll(const std::vector<RollNode>& nodes, const Topology* topology, const RollLimits& limits,
                   int64_t now_ms, const std::string& hold = "", const std::string& pause = "");

@@ -30,7 +30,8 @@ PlannedStep Election(const RollPlan& roll, const ClusterResource& cluster) {
           KafkaAction(ElectPreferredLeaders{roll.preferred_elections})};
 }
 
-// Plans the trial of the template that the replacements in `pending` have. All of them must have `role`.
+// Plans the trial (template_trial.h) of the Pod template that the `pending` restarts would apply. All of them
+// must belong to nodes with `role`.
 TemplateTrial TrialOf(const RestartInput& input, Role role, const std::vector<PendingRestart>& pending) {
   for (const PendingRestart& restart : pending) {
     if (restart.wish.replacement == nullptr) continue;
@@ -79,8 +80,9 @@ std::optional<Obstacle> RequestObstacle(const RestartInput& input, NodeId id) {
   const Node& node = input.membership.nodes[id.value()];
   const resources::Member* member = input.membership.Find(id.value());
   const auto offline = [](const Claim& claim) { return claim.failed || claim.unwritable; };
-  // A drain may need the replicas or the space in an offline directory, which only a restart brings back.
-  // ClusterPlanner still holds such a restart while the voters change.
+  // A restart that brings back an offline log directory does not wait for other operations, because a drain
+  // may need the replicas or the space in that directory. ClusterPlanner still delays such a restart while
+  // the voters change.
   const bool repairs = member != nullptr && member->runs && std::ranges::any_of(node.claims, offline);
   if (!input.pause.empty() && (!repairs || input.membership.controller_replacement.node))
     return Obstacle::Brief(input.pause);
@@ -114,7 +116,8 @@ PlannedSteps PlanRequestedRestarts(const RestartInput& input, const PlannedSteps
     } else if (intent == Intent::kRestart) {
       step.obstacle = RequestObstacle(input, pod.id);
     }
-    // A waiting restart must not suspend the moves that may remove its obstacle.
+    // Clear the action of a blocked restart. It would otherwise suspend the movement of replicas, which may
+    // be what removes its obstacle.
     if (step.blocked()) step.action = std::monostate();
     busy = busy || step.runnable();
     steps.push_back(std::move(step));
@@ -129,8 +132,8 @@ RestartSteps PlanRestarts(const RestartInput& input, const std::vector<PendingRe
   DOHLE_CHECK(controllers.elections.empty());
   std::string pause = input.pause;
   if (pause.empty() && !controllers.restarts.empty()) pause = "the controllers are restarted first";
-  // The restart of the last controller is no longer pending after its old Pod is deleted, so a rolling restart also
-  // waits for the new Pod.
+  // Once the old Pod of the last controller is deleted, its restart is no longer pending, although the
+  // controller is still down. The brokers therefore also wait until every controller is ready.
   for (const PodState& pod : input.pods) {
     if (pause.empty() && !pending.empty() && pod.role() == Role::kController && !pod.ready &&
         !input.membership.IsLeaving(pod.id.value()))

@@ -1,6 +1,7 @@
 // Decides which of the pending restarts of a Cluster run now, with the planner in roll_plan.h. The dedicated
 // controllers restart before the brokers, so that a change that prevents a node from starting is detected
-// before it affects clients. A changed Pod template is tried on one node first (see template_trial.h). All functions are pure.
+// before it affects clients. A changed Pod template is tried on one node first (see template_trial.h). All
+// functions are pure.
 #pragma once
 
 #include <cstdint>

@@ -43,7 +43,7 @@ class Conflicts {
   size_t size() const { return alone_.size(); }
   // Returns why `broker` must restart alone, or "" if it need not.
   const std::string& alone(size_t broker) const { return alone_[broker]; }
-  // Returns why no voter that the quorum needs may restart, or "" if one may.
+  // If the quorum cannot spare a voter because one of them lags, returns the reason. Otherwise returns "".
   const std::string& voters_refusal() const { return voters_refusal_; }
   bool voter(size_t broker) const { return voter_[broker]; }
   size_t degree(size_t broker) const {
@@ -143,8 +143,9 @@ class Conflicts {
   const size_t words_;
   absl::flat_hash_map<NodeId, size_t> indexes_;
   std::vector<uint64_t> rows_;  // The conflict graph as a bit matrix, with one row for each broker.
-  // For partitions that can spare two or more replicas: the partitions of each broker, and the number of
-  // replicas that each partition can still spare in the current wave.
+  // These track the partitions that can spare two or more replicas. `counters_by_broker_` lists such
+  // partitions for each broker, as indexes into `spare_replicas_`. That vector holds how many more replicas
+  // each can spare in the current wave.
   std::vector<std::vector<uint32_t>> counters_by_broker_;
   std::vector<uint16_t> spare_replicas_;
   std::vector<bool> voter_;

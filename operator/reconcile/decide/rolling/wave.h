@@ -26,11 +26,12 @@ struct Wave {
 // candidates must be distinct. If `last` is a candidate, it is placed in the final wave.
 //
 // While a wave is down, each partition keeps at least min.insync.replicas in-sync replicas, and the quorum
-// keeps a majority of caught-up voters. Where that is impossible, the affected brokers restart alone. This
-// applies to partitions with no in-sync replica to spare and to quorums of one or two voters. If the quorum
-// can spare no voter because one of them lags, no caught-up voter restarts. The function does not wait for
-// lagging replicas of a partition. The caller must do that before it restarts serving brokers, or a partition
-// may needlessly fall below min.insync.replicas.
+// keeps a majority of caught-up voters. That is impossible for a partition with no in-sync replica to spare,
+// and for a quorum of one or two voters, so the affected brokers restart alone. If the quorum can spare no
+// voter because one of them lags, no caught-up voter restarts.
+//
+// The function does not wait for lagging replicas of a partition. The caller must do that before it restarts
+// serving brokers, or a partition may needlessly fall below min.insync.replicas.
 //
 // The function is pure. It takes about 10 ms for 100 brokers and 100,000 partitions.
 Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, size_t width,

@@ -24,7 +24,8 @@ namespace {
 using k8s::Json;
 
 constexpr absl::Duration kMinSearchInterval = absl::Seconds(5);
-// For the interval between two searches, a Node counts as this many ordinary objects.
+// The interval between two searches grows with the number of Nodes. Nodes are large, so each counts as this
+// many objects for ResyncInterval().
 constexpr size_t kObjectsPerNode = 50;
 // Nodes and the Pods of other applications can be large, so only a few are in memory at a time.
 constexpr int kPageSize = 25;
@@ -119,7 +120,8 @@ class Search {
     for (const std::string& node : free) {
       if (!requests_.contains(node)) {
         const Status read = co_await ReadRequests(node);
-        // An operator for selected namespaces cannot see the other Pods, so it leaves the decision to the scheduler.
+        // An operator that watches only some namespaces may not list all Pods of a Node. It then assumes that
+        // the Node has room, and lets the scheduler decide.
         if (!read.ok() && !absl::IsPermissionDenied(read)) co_return UnreadableText("Pods", read);
       }
       if (!requests_[node].LeaveRoomFor(*ObjectOf(pod).body, hosts_.at(node))) continue;
@@ -151,7 +153,8 @@ class Search {
     return free;
   }
 
-  // The replicas were placed by rack, so a Pod changes its rack only if that makes the racks more even too.
+  // Returns true if `pod` may move to `node` as far as racks are concerned. The replicas were placed by rack,
+  // so a Pod changes its rack only if that also evens out the number of Pods in the racks.
   bool KeepsRacksEven(const PodState& pod, const Json& node) const {
     if (!cluster_.spec.rack_topology_key) return true;
     const auto count_in = [&](std::string_view rack) {
@@ -168,7 +171,8 @@ class Search {
   // Returns why `pod` must not restart although the Nodes `free` could take it, or "".
   std::string RestartObstacle(const PodState& pod, const std::vector<std::string>& free) const {
     for (const PodState& other : pods_) {
-      // A move holds the evictions, so it would delay a drain. The Pod must also be able to return to its own Node.
+      // Move no Pod while one of the Cluster's Nodes may be being drained. Evictions are blocked during a
+      // move, which would delay the drain. The moved Pod must also be able to return to its own Node.
       if (!hosts_.contains(other.node) || !resources::Accepts(hosts_.at(other.node), *ObjectOf(other).body)) {
         return fmt::format(
             "The operator moves no Pod while Node {} is cordoned or rejects its Pod {}, because a drain may "
@@ -218,7 +222,8 @@ env::Task<Spreading> SpreadFinder::Find(k8s::Client* client, const ClusterResour
     if (moved == pods.end() || (moved->exists() && !moved->deleting)) {
       found_.move.reset();
     } else if (!moved->exists()) {
-      // The new Pod must not blame the scheduler for a Node that was cordoned after the search.
+      // If the free Node was cordoned after the search, forget the move. The new Pod would otherwise record
+      // that Node as free, and the operator would conclude that the scheduler had refused it.
       const k8s::ObjectName name{"", found_.move->free_node};
       const StatusOr<Json> node = co_await client->Get(k8s::kNodes, name);
       if (node.ok() && !resources::IsSchedulable(*node)) found_.move.reset();

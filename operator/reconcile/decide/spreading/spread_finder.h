@@ -16,9 +16,10 @@ namespace dohle::reconcile {
 
 class SpreadFinder {
  public:
-  // Returns the result of the last search, and repeats the search if that is due. A move remains in the result until
-  // its Pod has been recreated. `topology` is null if the cluster could not be observed. The pointers must outlive the
-  // task. The task never fails, because an error of the API server is an obstacle.
+  // Returns the result of the last search, after repeating the search if it is due. A move stays in the
+  // result until its Pod has been recreated. `topology` is null if the cluster could not be observed. The
+  // pointers must outlive the task. The task never fails. An error of the API server is reported in
+  // Spreading::obstacles.
   env::Task<Spreading> Find(k8s::Client* client, const ClusterResource* cluster, LiveObjects live,
                             const Topology* topology, env::MonotonicTime now);
 

@@ -13,12 +13,13 @@
 
 namespace dohle::reconcile {
 
-// Sets kFreeNodeAnnotation on the Pod that replaces a moving one, and keeps or clears it on the others.
+// Sets kFreeNodeAnnotation on the Pod that replaces a moved one. On the other Pods, it keeps the annotation
+// while the recorded Node is still free, and otherwise clears it.
 void RecordFreeNodes(const Spreading& spreading, std::span<const PodState> pods, const LiveObjects& live,
                      NodeDecisions* decisions);
 
-// Forbids evictions while a Pod is about to move. The end of a wait after one restart would otherwise release the next
-// eviction of a drain and the move at the same moment.
+// Forbids evictions while a Pod is about to move. Otherwise, when the cluster has recovered from a restart, a
+// waiting `kubectl drain` could evict one Pod at the same moment as the operator moves another.
 void HoldEvictionsForMove(const Spreading& spreading, std::span<const PodState> pods,
                           NodeDecisions* decisions);
 

@@ -1,10 +1,13 @@
 // Kubernetes never moves a running Pod, so two brokers that share a Node after a drain would stay together. The
 // operator therefore restarts one of them when another Node is free, and the scheduler places the new Pod.
 //
-// A Node is "free" for a Pod if it runs at least two Pods fewer of the same role and Cluster than the Pod's own Node.
-// Each move to such a Node makes the Pods more even, so the moves end. The scheduler may still choose another Node.
-// The new Pod therefore records the Node that was free when it was created, and no Pod leaves its Node while the
-// recorded one stays free. That annotation is the only persistent state.
+// A Node is "free" for a Pod if it runs at least two fewer Pods of the same Cluster and role than the Pod's
+// own Node does. Each move to a free Node spreads the Pods more evenly, so the moves eventually end.
+//
+// The scheduler may still choose another Node, which could cause endless restarts. The new Pod therefore
+// records in an annotation which Node was free when it was created. As long as that Node stays free, the
+// operator moves no Pod away from the Node that the scheduler chose. That annotation is the only persistent
+// state.
 #pragma once
 
 #include <algorithm>
@@ -18,14 +21,15 @@
 
 namespace dohle::reconcile {
 
-// On a Pod: a free Node that the scheduler could have chosen for it. It is cleared once that Node is no longer free.
+// This annotation of a Pod names a free Node that the scheduler could have chosen for it. It is cleared once
+// that Node is no longer free.
 inline constexpr std::string_view kFreeNodeAnnotation = "dohle.dev/free-node";
 
 struct PodMove {
   PodState pod;
   std::string free_node;
-  // True if two successive searches have found this move. Evictions are held from the first one on, so that none
-  // coincides with the restart.
+  // True if two successive searches have found this move. Evictions are blocked after the first search, so
+  // that none is still in progress when the Pod restarts after the second.
   bool confirmed = false;
 };
 

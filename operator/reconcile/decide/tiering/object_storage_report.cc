@@ -77,7 +77,8 @@ ObjectStorageReport OmissionCondition(const ClusterResource& cluster, const Obje
                 "status.effective, or run `dohle topic recall` for each tiered topic."};
   }
   if (!remembered) return {};
-  // The cluster cannot always be observed while it restarts, and the decision must outlast that.
+  // Once the removal has begun, keep reporting it even if the tiered topics are unknown. The cluster cannot
+  // always be observed during the restarts that follow.
   if (facts.tiered_topics || !cluster.spec.object_storage) {
     return {std::nullopt, std::string(kReasonStopping),
             "No topic is tiered, so the nodes restart without object storage."};
@@ -100,7 +101,8 @@ ObjectStorageReport StoreCondition(const ClusterResource& cluster, const std::ve
                                    const ObjectStorageFacts& facts) {
   if (!cluster.spec.object_storage) return OmissionCondition(cluster, facts);
   const std::vector<std::string> lacking = PodsWithoutStore(pods, resources::Role::kBroker);
-  // A rolling restart would wait forever for these replicas. Skipping its checks is the user's decision.
+  // A broker without object storage cannot load its tiered replicas, so a rolling restart would wait forever
+  // for them to be in sync. Only the user may decide to bypass its checks by deleting the Pods.
   if (!lacking.empty() && facts.tiered_topics && !facts.tiered_topics->empty()) {
     return {false, kReasonObjectStorageRequired,
             fmt::format("Tiered replicas are offline on brokers without object storage, which can block the "
@@ -110,7 +112,8 @@ ObjectStorageReport StoreCondition(const ClusterResource& cluster, const std::ve
   if (!cluster.omitted_object_storage.empty()) return OmissionCondition(cluster, facts);
   if (!facts.secrets.empty())
     return {false, kReasonSecretUnusable, AsSentence(facts.secrets.begin()->second)};
-  // The other brokers would only report that the controller lacks the settings.
+  // Wait until the controllers have restarted too. Until then, the brokers would only report that the active
+  // controller lacks the settings.
   if (!lacking.empty() || !PodsWithoutStore(pods, resources::Role::kController).empty())
     return {std::nullopt, kReasonStarting, "Topics can be tiered when all nodes have restarted."};
   bool confirmed = !facts.reports.pages.empty();
@@ -170,8 +173,9 @@ std::string InTermsOfSpec(const std::string& message) {
 ObjectStorageReport ReportObjectStorage(const ClusterResource& cluster, const resources::Options& options,
                                         const LiveObjects& live, const Topology* topology,
                                         const ObjectStorageFacts& facts) {
-  // An invalid spec is decoded only in part, and an invalid URL might contain a password. A removal must
-  // still proceed, because the spec may be invalid only for lack of the volume that the old URL needs.
+  // Report nothing for an invalid spec, because it is only partly decoded and an invalid URL might contain a
+  // password. The exception is the removal of spec.objectStorage, because the spec may be invalid only for
+  // lack of the volume that the old URL needs.
   if (!cluster.errors.empty() && cluster.omitted_object_storage.empty()) return {};
   ObjectStorageReport report = StoreCondition(cluster, LivePods(cluster, live), facts);
   report.secrets = facts.secrets;
@@ -185,7 +189,8 @@ ObjectStorageReport ReportObjectStorage(const ClusterResource& cluster, const re
 PlannedSteps PlanObjectStorage(const ClusterResource& cluster, const ObjectStorageReport& report,
                                const Nodes& nodes, NodeDecisions* decisions) {
   const bool removal_begins = report.reason == kReasonStopping && cluster.spec.object_storage;
-  // The spec in effect follows the condition only in the next pass, and no Pod may restart with the old one.
+  // The condition decides whether the nodes keep their object storage, but the effective spec follows it only
+  // in the next pass. Block all restarts in between, so that no Pod starts with the outdated setting.
   const bool removal_ends =
       report.ready == false && !cluster.omitted_object_storage.empty() && !cluster.spec.object_storage;
   const std::string undecided = "the operator is checking whether a topic is tiered";

@@ -23,8 +23,9 @@ using SecretProblems = std::map<std::string, std::string>;
 struct ObjectStorageFacts {
   TieringReports reports;
   SecretProblems secrets;
-  // The names of the tiered topics. They are fetched only while the spec omits objectStorage, and are unset
-  // if they are unknown.
+  // The names of the tiered topics, or unset if they are unknown. They are fetched only while
+  // spec.objectStorage is being removed, or if the brokers may lack the object storage that their volumes
+  // were used with.
   std::optional<std::vector<std::string>> tiered_topics;
 };
 
@@ -37,7 +38,8 @@ struct ObjectStorageReport {
   SecretProblems secrets;
 };
 
-// Replaces the brokers' properties, which the user of a Cluster cannot set, with the fields of the spec.
+// The brokers' error messages name broker properties, which the user of a Cluster cannot set. Returns
+// `message` with those names replaced by the corresponding fields of the spec.
 std::string InTermsOfSpec(const std::string& message);
 
 // `topology` is null if the cluster could not be observed.
@@ -45,8 +47,9 @@ ObjectStorageReport ReportObjectStorage(const ClusterResource& cluster, const re
                                         const LiveObjects& live, const Topology* topology,
                                         const ObjectStorageFacts& facts);
 
-// Keeps running Pods from being restarted to mount an unusable Secret. Missing Pods are still created, because a node
-// serves its local records without the store. Returns a waiting step if a removal is about to begin.
+// Keeps running Pods from being restarted if they would have to mount an unusable Secret. Missing Pods are
+// still created, because a node can serve its local records without the object store. If the removal of
+// spec.objectStorage is about to begin, returns a blocked step that reports it.
 PlannedSteps PlanObjectStorage(const ClusterResource& cluster, const ObjectStorageReport& report,
                                const Nodes& nodes, NodeDecisions* decisions);
 

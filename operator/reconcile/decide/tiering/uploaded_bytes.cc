@@ -10,24 +10,26 @@ namespace dohle::reconcile {
 namespace {
 
 constexpr std::string_view kTieredSegmentKey = "dohle.object.storage.segment.bytes";
-// A healthy partition has an active segment, one that is being uploaded, and some that the last page
-// predates.
+// Up to this many segments of a healthy tiered partition are normally not known to be uploaded: the active
+// segment, one that is being uploaded, and those written since the broker's metrics were read.
 constexpr int64_t kTailSegments = 4;
 
-// Returns false while a broker is still loading the catalog. With a failing store, it cannot drop more than
-// it reports, and its volume may have to grow.
+// Returns false while the broker is still loading its catalog of uploaded segments. If the object store is
+// failing, the result is true, because the broker then cannot delete more than it reports, and its volume may
+// have to grow.
 bool KnowsUploadedBytes(const BrokerPage& page) {
   return !page.object_storage_healthy.value_or(false) || page.tiered.remote.has_value();
 }
 
-// A broker drops uploaded segments long before this point, so the ones that remain evidently cannot be
-// dropped.
+// A broker deletes the local copies of uploaded segments long before its volume is this full. Any that remain
+// evidently cannot be deleted, so they do not count as free space.
 bool IsAlmostFull(const LogDirInfo& dir) {
   return dir.total_bytes > 0 && dir.free_bytes >= 0 &&
          dir.free_bytes < kafka::VolumeReserveBytes(static_cast<uint64_t>(dir.total_bytes)) * 3 / 2;
 }
 
-// `pending` receives the bytes of each tiered partition that are not uploaded, by its index in the topology.
+// Records how many bytes in `dir` are already uploaded. For each tiered partition, `pending` receives the
+// number of bytes that are not uploaded yet, keyed by the partition's index in the topology.
 void DiscountDirectory(const BrokerPage& page, NodeId broker, LogDirInfo& dir, Topology& topology,
                        std::map<uint32_t, int64_t>& pending) {
   for (const LogDirInfo::Replica& replica : dir.replicas) {
@@ -36,12 +38,13 @@ void DiscountDirectory(const BrokerPage& page, NodeId broker, LogDirInfo& dir, T
     const auto& reported = page.TopicOrEmpty(topic.name).uploaded_local_bytes;
     const auto found = reported.find(partition.index);
     if (found == reported.end()) continue;
-    // The broker may have dropped segments since it wrote the page.
+    // The broker may have deleted segments since its metrics were read.
     const int64_t uploaded = std::min(found->second, replica.bytes);
     dir.droppable_bytes += uploaded;
     topic.droppable_bytes += uploaded;
     if (Has(partition.adding, broker)) partition.copied_bytes -= uploaded;
-    // The leader learns of an upload first, and a replica that is out of sync may lack any number of bytes.
+    // Prefer the leader's figure, because the leader learns of an upload first. Otherwise use that of an
+    // in-sync replica, since any other replica may lack an arbitrary number of bytes.
     if (broker == partition.leader) pending[replica.partition] = replica.bytes - uploaded;
     if (Has(partition.in_sync, broker)) pending.emplace(replica.partition, replica.bytes - uploaded);
   }

@@ -22,7 +22,8 @@ struct TieringReports {
   std::map<NodeId, std::shared_ptr<const BrokerPage>> pages;  // A broker that did not respond has no entry.
 };
 
-// Assigns the pages of `sample`, which may be null or expired, to the ready brokers among `pods`.
+// Returns the reports of the ready brokers among `pods`, taken from their metrics in `sample`. If `sample` is
+// null or has expired, the result has no reports.
 TieringReports TieringReportsOf(const api::ClusterSpec& spec, const SampleRef& sample, env::MonotonicTime now,
                                 std::span<const PodState> pods);
 

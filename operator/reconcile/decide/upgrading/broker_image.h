@@ -1,9 +1,10 @@
 // Pure functions that choose the image of a Cluster's brokers.
 //
 // A Cluster without spec.image keeps its current image when the operator's default image changes, so that an
-// upgrade of the operator restarts no broker. The status records the "proven" image, with which all brokers
-// were ready while the spec named none. Removing spec.image, as a rollback does, returns to that image. A Cluster
-// that has always named its image keeps the last one with which all brokers were ready.
+// upgrade of the operator restarts no broker. For that purpose, the status records the "proven" image, which
+// is the one with which all brokers were ready while the spec named none. If spec.image is set and later
+// removed, as in a rollback, the Cluster returns to the proven image. If the spec has always named an image,
+// the Cluster keeps the last one with which all brokers were ready.
 #pragma once
 
 #include <span>

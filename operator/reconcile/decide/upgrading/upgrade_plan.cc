@@ -92,7 +92,8 @@ std::string Reason(const UpgradeInput& input, const UpgradePlan& plan) {
 
 std::string UpgradeBlocker(const UpgradeInput& input, const UpgradePlan& plan) {
   if (input.restarting) return "the rolling restart must finish first";
-  // The controller refuses a level that the last registration of a stopped node does not support.
+  // The Kafka controller refuses a feature level unless all registered nodes support it. A stopped node is
+  // still registered with the version that it last ran.
   if (input.has_stopped_nodes)
     return "a stopped node may not have run this version yet; run `kubectl dohle start CLUSTER all`";
   const bool approved = input.approved == plan.status.plan;
@@ -126,7 +127,8 @@ FeatureLevels LevelsOfNewClusters(const Features& features) {
       levels[wanted.feature] = wanted.level;
     }
   }
-  // The brokers may be newer than the operator, so the level of Dohle's own formats is the highest that they report.
+  // The brokers may be newer than the operator, which then does not know their default for Dohle's format
+  // feature. Use the highest level that they support.
   const auto format = features.find(std::string(kafka::kFormatFeature));
   if (format != features.end() && format->second.max > 0) levels[format->first] = format->second.max;
   return levels;

@@ -20,7 +20,8 @@ int64_t HealthySinceMs(const api::ClusterStatus& status) {
   return degraded == nullptr || degraded->status != "False" ? -1 : degraded->last_transition_time_ms;
 }
 
-// Returns status.upgrade.imageIfOmitted, unless that image is so old that its feature levels are no longer known.
+// Returns status.upgrade.imageIfOmitted, the image to run if spec.image is removed. Returns "" if that image
+// is so old that the status no longer records which feature levels it supports.
 std::string ImageIfOmitted(const api::UpgradeStatus& status) {
   const bool known = std::ranges::count(status.images, status.image_if_omitted, &api::ImageRecord::image) > 0;
   return known ? status.image_if_omitted : "";

@@ -69,10 +69,12 @@ void UpdateVolumeSettings(const ClusterResource& cluster, const ExistingVolume& 
   if (volume.size_bytes <= 0) return;
   if (api::ParseQuantity(k8s::FindString(*settings, "size")) != volume.size_bytes)
     (*settings)["size"] = api::FormatQuantity(volume.size_bytes);
-  // A cluster that never named a class continues to use the default class for new claims. For a Cluster that
-  // was created again, it is unknown whether its predecessor named one.
+  // If the spec never named a storage class, do not record one, so that new claims keep using the default
+  // class. For a Cluster that was recreated on existing claims, it is unknown whether the earlier spec named
+  // one, so assume that it did.
   const bool named = settings->erase("storageClassName") > 0 || cluster.status.observed_generation == 0;
-  // If the claims differ, naming either class would replace the volumes of the other class.
+  // If the claims have different classes, record none. Recording one would make the operator replace the
+  // volumes of the other class.
   if (named && volume.storage_classes.size() == 1 && !volume.storage_classes.begin()->empty())
     (*settings)["storageClassName"] = *volume.storage_classes.begin();
 }
@@ -101,7 +103,8 @@ Json ReconstructSettings(const ClusterResource& cluster, const LiveObjects& live
                          const ExistingNodes& nodes) {
   Json settings = {{"config", ConfigOfConfigMap(cluster, live)}};
   for (const auto& [name, volume] : nodes.broker_volumes) {
-    // A claim that the spec does not list blocks its node (adoption/volume_identity.h).
+    // If the spec lists volumes, do not add one that it omits. The claim of such a volume keeps its node from
+    // starting instead (adoption/volume_identity.h).
     if (!cluster.listed_volumes ||
         std::ranges::count(cluster.spec.storage.volumes, name, &api::StorageVolume::name) > 0)
       settings["storage"]["volumes"].push_back({{"name", name}});
@@ -110,7 +113,8 @@ Json ReconstructSettings(const ClusterResource& cluster, const LiveObjects& live
   return settings;
 }
 
-// Forgets the volumes that were requested but never provided, so that omitting them reverts the request.
+// Removes the volumes from `settings` that were requested but never got a bound claim. Omitting such a volume
+// from the spec then reverts the request.
 void ForgetUnusedVolumes(const ClusterResource& cluster, const Nodes& records, Json* settings) {
   const Json* volumes = k8s::Find(*settings, "storage.volumes");
   if (volumes == nullptr || !volumes->is_array()) return;
@@ -165,7 +169,8 @@ void UpdateControllerSettings(const ClusterResource& cluster, const Nodes& recor
   UpdateVolumeSettings(cluster, nodes.controller_volume, &controllers["storage"]);
 }
 
-// Remembers the object storage while a Pod uses it, and forgets it when its removal is complete.
+// Keeps objectStorage in `settings` as long as some Pod still uses it, and removes it once its removal is
+// complete.
 void UpdateObjectStorage(const ClusterResource& cluster, const Nodes& records, Json* settings) {
   if (!settings->is_object()) return;
   for (const auto& [id, node] : records.by_id) {
@@ -177,7 +182,8 @@ void UpdateObjectStorage(const ClusterResource& cluster, const Nodes& records, J
   if (IsRemovingObjectStorage(cluster.status)) settings->erase("objectStorage");
 }
 
-// The first volume holds the metadata log, and the claims do not record which volume that is.
+// Adds an error if the claims belong to several volumes and the spec does not list them. The order matters
+// because the first volume holds the metadata log, and the claims do not record which one that is.
 void RequireVolumeOrder(const ExistingNodes& nodes, ClusterResource* cluster) {
   if (nodes.broker_volumes.size() < 2 || cluster->listed_volumes) return;
   std::vector<std::string> names;
@@ -189,7 +195,8 @@ void RequireVolumeOrder(const ExistingNodes& nodes, ClusterResource* cluster) {
                    fmt::join(names, ", "))});
 }
 
-// Such a claim must not be mistaken for one without annotations, for which a new quorum would be configured.
+// Adds an error if a claim belongs to a static quorum. The operator would otherwise treat it like a claim
+// without annotations, and configure a new quorum on it.
 void RefuseStaticQuorum(const Nodes& records, ClusterResource* cluster) {
   for (const Claim* claim : records.AllClaims()) {
     if (!claim->static_quorum) continue;
@@ -227,7 +234,8 @@ ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects&
   UpdateControllerSettings(cluster, records, nodes, &settings);
   UpdateObjectStorage(cluster, records, &settings);
   ResolveSpec(settings, &cluster);
-  // Stopping a Pod would erase the volume of its deleted claim, and the replacement needs all other nodes.
+  // Postpone hibernation while a running Pod uses a deleted claim. Stopping that Pod would erase the volume,
+  // and replacing the volume needs all other nodes to run.
   if (std::ranges::any_of(records.AllClaims(), &Claim::deleted_under_pod)) cluster.spec.hibernated = false;
   if (!recorded) RequireVolumeOrder(nodes, &cluster);
   RefuseStaticQuorum(records, &cluster);
