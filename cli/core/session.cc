@@ -12,8 +12,23 @@ namespace dohle::cli {
 namespace {
 
 constexpr Backoff kSessionBackoff = Backoff::FromMs(10, 500);
+constexpr absl::Duration kSlowObservation = absl::Seconds(5);
 
 env::Task<void> SleepTask(absl::Duration duration) { co_await env::Sleep(duration); }
+
+// Each frozen node and a lost quorum cost a timeout, so the user learns why the command is silent. The thread that
+// owns the terminal is blocked for as long as this task runs.
+env::Task<kafka::health::Observation> WithNoteIfSlow(Session* session,
+                                                     env::Task<kafka::health::Observation> observe) {
+  env::Executor& executor = *env::Executor::Current();
+  const auto timer = executor.RunAfter(kSlowObservation, [session] {
+    session->Note(
+        "The cluster is slow to respond. Finding out which nodes are affected can take up to a minute.");
+  });
+  kafka::health::Observation observed = co_await std::move(observe);
+  executor.Cancel(timer);
+  co_return observed;
+}
 
 env::Task<void> FunctionTask(std::function<void()> function) {
   function();
@@ -95,7 +110,7 @@ StatusOr<kafka::health::Observation> Session::Observe(std::vector<std::string> t
   const absl::Duration patience =
       options_.await_broker ? options_.timeout : std::min(options_.timeout, absl::Seconds(5));
   kafka::health::Observation observed =
-      Wait(kafka::health::ObserveCluster(client_, patience, std::move(topics)));
+      Wait(WithNoteIfSlow(this, kafka::health::ObserveCluster(client_, patience, std::move(topics))));
   if (observed.status.ok()) return observed;
   return MakeStatus(observed.status.code(), ErrorCause::kNamesAction,
                     "Cannot read the cluster's metadata: {}", Message(observed.status));

@@ -37,8 +37,15 @@ std::string Explanation(const kafka::lag::GroupSize& group, bool verdicts_report
   if (verdicts_reported || group.verdict.verdict != kafka::lag::Verdict::kUnknown)
     return kafka::lag::VerdictText(group.group, group.verdict);
   return "The coordinator has sent no verdict. Apache Kafka never does. With --watch, this command judges "
-         "the "
-         "group itself within about 80 seconds.";
+         "the group itself within about 80 seconds.";
+}
+
+// Explains a classic group that waits for its members, which looks like an outage after one of them has crashed.
+std::string RebalanceNote(const Group& group) {
+  if (group.state != "PreparingRebalance") return "";
+  return " The group is waiting for all of its members to join again. If one has crashed, the wait ends when "
+         "its "
+         "session.timeout.ms has passed, which is 45 seconds by default.";
 }
 
 // Adds the figures that people find in the explanation.
@@ -127,7 +134,7 @@ Report GroupReport(const Group& group, const kafka::lag::ClusterLag& measured, b
                  {"lag_seconds", LagSecondsCell(lag)},
                  {"verdict", VerdictCell(lag.group->verdict)},
                  {"consumers_needed", Cell::IfKnown(lag.group->verdict.consumers_needed.value_or(-1))},
-                 {"explanation", Explanation(*lag.group, measured.verdicts_reported)}},
+                 {"explanation", Explanation(*lag.group, measured.verdicts_reported) + RebalanceNote(group)}},
                 {{"partitions", std::move(partitions)}, {"members", MemberTable(group, verbose)}}};
   if (verbose) {
     report.fields.emplace_back("assignor", TextOrAbsent(group.assignor));
