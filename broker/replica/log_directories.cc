@@ -243,6 +243,13 @@ void LogDirectories::DirectoryFailed(const DirectoryId& directory, const TopicPa
   env::Spawn(*env_.executors.front(), TakeOffline(directory, std::move(cause)));
 }
 
+env::Task<std::unique_ptr<storage::Log>> LogDirectories::TakeReplicaOffline(Partition& partition,
+                                                                            DirectoryId id, Status cause) {
+  std::unique_ptr<storage::Log> log = co_await partition.GoOffline(id, std::move(cause));
+  if (log != nullptr && on_offline_) co_await on_offline_(partition.shared_from_this());
+  co_return log;
+}
+
 env::Task<void> LogDirectories::TakeOffline(DirectoryId id, Status cause) {
   env::LaneGuard in_lane = co_await lane_.Enter();
   if (!logs_.MarkOffline(id)) co_return;
@@ -257,8 +264,7 @@ env::Task<void> LogDirectories::TakeOffline(DirectoryId id, Status cause) {
   std::vector<std::unique_ptr<storage::Log>> logs;
   for (const auto& partition : partitions_.All()) {
     if (partition->directory_id() != id) continue;
-    std::unique_ptr<storage::Log> log = co_await partition->GoOffline(id, offline);
-    if (log != nullptr && on_offline_) co_await on_offline_(partition);
+    std::unique_ptr<storage::Log> log = co_await TakeReplicaOffline(*partition, id, offline);
     logs.push_back(std::move(log));
   }
   // The moves are cancelled last, because Cancel() waits for a copy step, which may hang on the failed disk.

@@ -54,6 +54,10 @@ class LogDirectories : public StorageListener {
   // Call it before any log is loaded.
   using OnOffline = std::function<env::Task<void>(std::shared_ptr<Partition>)>;
   void set_on_offline(OnOffline callback) { on_offline_ = std::move(callback); }
+  // Takes `partition` offline if its log is in the failed directory `id`, and returns that log. Every such replica must
+  // pass through this method, so that it stops fetching. Call it outside of any lane.
+  env::Task<std::unique_ptr<storage::Log>> TakeReplicaOffline(Partition& partition, DirectoryId id,
+                                                              Status cause);
 
   // Enters the lane that guards the registry. The next three methods must be called in it.
   env::Lane::Entry EnterLane() { return lane_.Enter(); }

@@ -165,7 +165,8 @@ env::Task<void> MoveScheduler::FinishMove(Partition& partition, DirectoryId to) 
     in_lane.Leave();
     // The destination failed during the swap, so LogDirectories did not see this partition in it.
     Status cause = env::MarkDeviceFailure(DataLossError("the log directory is offline"));
-    const std::unique_ptr<storage::Log> lost = co_await partition.GoOffline(to, std::move(cause));
+    const std::unique_ptr<storage::Log> lost =
+        co_await directories_.TakeReplicaOffline(partition, to, std::move(cause));
   } else {
     directories_.RemoveLater(old->directory(), env_.clock.WallTimeMs() + old->config().file_delete_delay_ms);
     log::LimitedInfo("replica", "Moved the replica of {} to {}.", ToString(partition.name()),
