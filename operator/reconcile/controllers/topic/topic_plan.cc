@@ -290,8 +290,8 @@ void ReportScaling(TopicDecision& decision, const TopicInput& input, const Obser
 bool HadNoSurplusReplicas(const api::TopicStatus& status) {
   const std::string_view cause = ReadyReason(status);
   if (IsReady(status)) return cause != kReasonExtraReplicas;
-  return cause == kReasonPartitionsUnwritable || cause == kReasonSettingKept || cause == kReasonSettingKept ||
-         cause == kReasonKeysPaused || cause == kReasonReadOnly || cause == kReasonWaitingForBrokers ||
+  return cause == kReasonPartitionsUnwritable || cause == kReasonSettingKept || cause == kReasonKeysPaused ||
+         cause == kReasonReadOnly || cause == kReasonWaitingForBrokers ||
          cause == kReasonWaitingForApproval || cause == kReasonGrowthBlocked ||
          cause == kReasonPartitionsUnread;
 }
