@@ -22,8 +22,9 @@ env::Task<StatusOr<Json>> DryRun(k8s::Client* client, k8s::Resource resource, Js
                        {.field_manager = std::string(k8s::kFieldManager), .dry_run = true});
 }
 
-// Returns `pod` as admission would store it. If a dry run is not supported or not trusted, the Pod is really created and
-// deleted again. Its scheduling gate keeps it from starting, and the next pass prunes it if the deletion fails.
+// Returns `pod` as the API server would store it after admission. This normally takes a dry run. If a dry run
+// is not supported or not trusted, the function really creates the Pod and deletes it again. A scheduling
+// gate keeps that trial Pod from starting. If the deletion fails, the next pass prunes the Pod.
 env::Task<StatusOr<Json>> AdmitPod(k8s::Client* client, Json pod, bool trusts_dry_run) {
   if (trusts_dry_run) {
     StatusOr<Json> admitted = co_await DryRun(client, k8s::kPods, pod);
@@ -42,7 +43,9 @@ env::Task<StatusOr<Json>> AdmitPod(k8s::Client* client, Json pod, bool trusts_dr
   co_return created;
 }
 
-// An administrator may have withheld the permission to list the quotas. A quota that refuses the trial then keeps the Pod.
+// Returns the ResourceQuotas of the namespace `ns`, or an empty list if the operator may not list them. In
+// that case, the operator cannot compute how much the old Pod will free. If a quota rejects the trial of the
+// new Pod, the restart is then refused.
 env::Task<StatusOr<std::vector<Json>>> ListQuotas(k8s::Client* client, std::string ns) {
   k8s::ListOptions options;
   options.ns = std::move(ns);
@@ -75,7 +78,9 @@ env::Task<Status> CheckRestart(k8s::Client* client, const Wish* restart, std::op
     StatusOr<Json> admitted = co_await AdmitPod(client, trial, !restart->distrusts_dry_run);
     const Status status = admitted.status();
     if (!status.ok() && !IsRejection(status)) co_return status;
-    // The quotas are the last stage of admission, so all other stages have accepted a Pod that exceeds one.
+    // The trial may exceed a quota only because the old Pod still counts, so the quotas are checked
+    // separately below. They are the last stage of admission, so such an error shows that all other stages
+    // have accepted the Pod.
     if (!status.ok() && !(CauseOf(status) == ErrorCause::kQuotaExceeded && (*room)->has_quotas()))
       co_return KeepRunningPod(absl::StrReplaceAll(status.message(), {{trial_name, name.name}}));
     if (status.ok()) next = *std::move(admitted);
@@ -114,7 +119,7 @@ env::Task<Status> CheckPodSecrets(k8s::Client* client, const Json* pod) {
 
 env::Task<Status> CheckClaimIsNotRewritten(k8s::Client* client, const Json* claim) {
   const StatusOr<Json> admitted = co_await DryRun(client, k8s::kPersistentVolumeClaims, *claim);
-  // The creation itself reports a rejection.
+  // If the dry run is rejected, the real creation will be rejected too, and will report the error.
   if (!admitted.ok()) co_return IsRejection(admitted.status()) ? OkStatus() : admitted.status();
   const std::optional<std::string> difference = RewrittenVolume(*claim, *admitted);
   if (!difference) co_return OkStatus();

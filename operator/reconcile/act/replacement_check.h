@@ -1,7 +1,8 @@
 // Asks Kubernetes whether it would accept a new Pod or claim, before the operator gives up the old one.
 //
-// A refusal is an error for which IsRejection() is true. Any other error is unrelated to the object. The arguments must
-// outlive the returned tasks, which run on the client's executor.
+// If the new object would be refused, the functions return an error for which IsRejection() is true. Any
+// other error means that the check itself has failed. The arguments must outlive the returned tasks, which
+// run on the client's executor.
 #pragma once
 
 #include <optional>
@@ -18,9 +19,12 @@ inline bool IsRejection(const Status& status) {
   return absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status);
 }
 
-// Returns OK if the Pod of `restart` can be expected to return. Admission must accept its replacement with the operator's
-// labels and annotations, and the quotas must admit it after the old Pod is deleted. Pass the same `room` for all
-// restarts of one pass. The first call fills it.
+// Call this before a Pod is deleted for `restart`. Returns OK if the operator can expect to create the
+// replacement Pod. That requires that admission accepts the new Pod without changing the operator's labels
+// and annotations, and that the ResourceQuotas have room for the new Pod once the old one is deleted.
+//
+// `room` tracks how much of the quotas the earlier restarts have reserved. Pass the same `room` for all
+// restarts of one reconcile pass. The first call initialises it.
 env::Task<Status> CheckRestart(k8s::Client* client, const Wish* restart, std::optional<QuotaRoom>* room);
 
 // Refuses `pod` if one of the operator's own Secret volumes names a Secret that does not exist. A Secret that cannot be

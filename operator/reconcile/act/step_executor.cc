@@ -37,7 +37,7 @@ bool IsRefusedPermit(const PlannedStep& step, const Status& result) {
 constexpr int kQuotaRetries = 12;
 constexpr absl::Duration kQuotaRetryDelay = absl::Milliseconds(250);
 
-// Returns true if the Pod is deleted only so that its node gets another one.
+// Returns true if `wish` deletes a Pod that the operator will create again, as in a restart.
 bool ExpectsNewPod(const Wish& wish) {
   return wish.intent <= Intent::kRestartAtOnce || wish.intent == Intent::kStopDrained;
 }
@@ -46,11 +46,13 @@ bool CreatesPod(const PlannedStep& step) {
   return step.apply() != nullptr && step.apply()->creates && step.apply()->key.resource == k8s::kPods;
 }
 
-// One rejected object must not block everything else. For example, a node port that is already taken must not
-// keep brokers from starting. The same holds for a rejected Pod and for an invalid broker setting.
 // Returns true if the remaining steps of the plan should still run after `step` has failed with `failure`.
-// That is the case for a rejected Pod, claim or Service, for an invalid Kafka configuration, and for any
-// failure to change a PersistentVolume, a PodDisruptionBudget or a route.
+// One rejected object must not block everything else. For example, a node port that is already taken must not
+// keep brokers from starting.
+//
+// The result is true for a rejected Pod, claim or Service, for a restart whose new Pod would be rejected, and
+// for an invalid Kafka configuration. It is also true for any failure to change a PersistentVolume, a
+// PodDisruptionBudget, a NetworkPolicy or a route.
 bool CanContinueAfter(const PlannedStep& step, const Status& failure) {
   const bool refused = IsRejection(failure) || absl::IsFailedPrecondition(failure);
   if (step.wish() != nullptr && ExpectsNewPod(*step.wish())) return IsRejection(failure);
@@ -74,7 +76,9 @@ env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> c
   for (;;) {
     const auto next = std::ranges::find_if(*steps, &PlannedStep::runnable);
     if (next == steps->end()) co_return refused;
-    // The planner cannot decide this, because an earlier step may or may not have deleted a voter's Pod.
+    // An earlier step may have deleted the Pod of a voter, and left the quorum without a majority. Requests
+    // to Kafka would then hang, so they and the deletions wait for a later pass. The planner cannot decide
+    // this, because it does not know which steps will succeed.
     if (NeedsQuorum(*next) && observer->IsQuorumStopping(*cluster)) {
       for (PlannedStep& step : *steps) {
         if (step.apply() == nullptr) step.Postpone();
@@ -96,7 +100,9 @@ env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> c
                                   next->description.action, next->description.object, Message(result));
       if (!CanContinueAfter(*next, result)) {
         if (CauseOf(result) != ErrorCause::kQuotaExceeded) co_return failure;
-        // Any later step may depend on the object, but a quota for its kind must not keep a node from returning.
+        // A ResourceQuota has rejected the object. The later steps wait, because they may depend on that
+        // object. Only the creation of Pods continues, so that a quota for another kind of object does not
+        // keep a node down.
         for (PlannedStep& step : *steps) {
           if (!CreatesPod(step)) step.Postpone();
         }
@@ -146,7 +152,8 @@ env::Task<Status> StepExecutor::Apply(Pass& pass, const ApplyObject& apply) {
           ? client.MergePatch(apply.key.resource, apply.key.name, *apply.body, k8s::Subresource::kNone)
           : client.Apply(apply.key.resource, *apply.body, {std::string(k8s::kFieldManager)});
   const StatusOr<k8s::Json> applied = co_await std::move(request);
-  // No informer watches PersistentVolumes, so none would meet an expectation.
+  // An entry in Expectations waits for the write to appear in an informer's cache. No informer watches
+  // PersistentVolumes, so their writes are not recorded.
   if (apply.key.resource == k8s::kPersistentVolumes) co_return applied.status();
   if (!applied.ok()) co_return ExplainRejection(apply, applied.status());
   pass.rewrites.OnApplied(apply, *applied);
@@ -173,7 +180,9 @@ env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, 
     co_return adopted.ok() ? absl::AlreadyExistsError("the claim already exists") : adopted;
   }
   if (BelongsToCluster(*meta, cluster.meta)) {
-    // A Pod must keep its spec, and a claim its annotations. The next pass detects any change.
+    // The object exists, but the cache does not show it yet. Applying it as a new object would overwrite the
+    // spec of a Pod or the annotations of a claim, so the write is skipped. The next pass detects any
+    // difference.
     const bool watched_claim =
         key.resource == k8s::kPersistentVolumeClaims && !meta->Label(resources::kManagedByLabel).empty();
     if (key.resource == k8s::kPods || watched_claim)
@@ -196,7 +205,8 @@ env::Task<Status> StepExecutor::Delete(Pass& pass, const Deletion& deletion) {
   }
   k8s::DeleteOptions options = deletion.options();
   Status deleted;
-  // The finalizer goes first, so that no later pass mistakes this deletion for an accident.
+  // The operator's finalizer is removed before the claim is deleted. A later pass would otherwise see a
+  // deleted claim with the finalizer, and treat it as a claim that a user has deleted by accident.
   if (wish.key.resource == k8s::kPersistentVolumeClaims)
     deleted = co_await ReleaseClaim(&dependencies_.client, wish.key.name, &options);
   if (deleted.ok()) deleted = co_await dependencies_.client.Delete(wish.key.resource, wish.key.name, options);

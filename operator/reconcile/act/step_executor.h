@@ -34,12 +34,18 @@ class StepExecutor {
   explicit StepExecutor(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
   // Executes the runnable `steps` in order, and removes those that succeed. Kafka requests go to the broker
-  // at `bootstrap`. A restart whose permit is refused becomes a waiting step, which is not an error. Any
-  // other failure stops the execution and is returned, unless CanContinueAfter() tolerates it. A step with a
-  // tolerated failure also becomes a waiting step, and the first such failure is returned if no other failure
-  // stops the execution. A Kafka request waits while the quorum is stopping. The later requests and deletions then
-  // wait too, because they may depend on it. `observer` learns of each step that can change the topology, and
-  // `rewrites` of the result of each write. They and `steps` must outlive the task.
+  // at `bootstrap`. A failure normally stops the execution and is returned. In these cases, the step stays in
+  // `steps` as a waiting step, and the execution continues:
+  // - The active controller refuses to permit a restart. That is not an error.
+  // - CanContinueAfter() tolerates the failure. The first such failure is returned, unless another failure
+  //   stops the execution.
+  // - A ResourceQuota rejects an object, and CanContinueAfter() does not tolerate that. The failure is
+  //   returned in the same way, but only the steps that create Pods still run.
+  // - The step needs the metadata quorum, and a majority of voters is no longer running because Pods are
+  //   being deleted. All later Kafka requests and deletions wait too, because they may depend on this step.
+  //
+  // The method notifies `observer` of each step that can change the topology, and passes the result of each
+  // write to `rewrites`. Both objects and `steps` must outlive the task.
   env::Task<Status> Execute(std::shared_ptr<const ClusterResource> cluster, KafkaAddress bootstrap,
                             KafkaObserver* observer, RewriteTracker* rewrites, PlannedSteps* steps);
 
@@ -60,7 +66,9 @@ class StepExecutor {
   // Returns OK if the object may be applied, and kFailedPrecondition if a foreign object has its name.
   // Returns kAlreadyExists for a Pod or a claim of this Cluster, which must not be applied again.
   env::Task<Status> CheckNameIsFree(const ClusterResource& cluster, const ApplyObject& apply);
-  // First checks that a restarted Pod can return, and obtains the permit if the deletion has one.
+  // Deletes an object. If the object is a Pod that will be recreated, the method first checks that Kubernetes
+  // would accept the new Pod. If `deletion` needs a restart permit, the method then requests that permit from
+  // the active controller.
   env::Task<Status> Delete(Pass& pass, const Deletion& deletion);
   env::Task<Status> Send(KafkaAddress bootstrap, KafkaAction request);
 

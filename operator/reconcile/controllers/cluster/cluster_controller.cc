@@ -69,7 +69,8 @@ ClusterController::OwnedInformer::Decode ClusterController::DecoderOfNextKind(
   };
 }
 
-// A Cluster's policies depend on all other policies in its namespace, so this informer has no selector.
+// The NetworkPolicies that the operator creates for a Cluster depend on all other policies in the namespace.
+// This informer therefore has no label selector.
 void ClusterController::WatchNetworkPolicies() {
   auto informer = std::make_unique<OwnedInformer>(context_.client, context_.env.random,
                                                   context_.ScopeOf(k8s::kNetworkPolicies),
@@ -167,7 +168,9 @@ LocatedCluster ClusterController::Locate(const k8s::ObjectName& name) const {
   const std::vector<PodState> pods = ReadyBrokers(name);
   located.tiering = TieringReportsOf(cluster->spec, samples_ ? samples_(ToString(name)) : nullptr,
                                      context_.env.clock.Now(), pods);
-  // The marks and the backup's records name the cluster id, so nothing may be created in Kafka before it is known.
+  // Other controllers get no address until the status has the cluster id. They must create nothing in Kafka
+  // before then, because the manager marks (lib/kafka/manager_mark.h) and the records of the backup refer to
+  // that id.
   if (pods.empty() || cluster->status.cluster_id.empty()) return located;
   StatusOr<KafkaAddress> address =
       ProbeAddress(*cluster, ReadInternalTls(*cluster, LiveOf(name)), pods.front(), addressing_,

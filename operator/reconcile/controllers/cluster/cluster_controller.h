@@ -49,13 +49,16 @@ class ClusterController : public ResourceController {
     k8s::Resource resource;
     std::unique_ptr<OwnedInformer> informer;
   };
-  // Returns the function with which the informer that is added to `kinds_` next decodes its objects.
+  // Returns the decoder for a new informer. The decoder finds its informer by the index in `kinds_`, so the
+  // caller must append that informer to `kinds_` next.
   OwnedInformer::Decode DecoderOfNextKind(StatusOr<OwnedObject> (*read)(const k8s::Json&));
-  // Runs one pass. The back-off after a failure is limited, because the status must report a lasting failure in time.
+  // Runs one reconcile pass. After a failure, the next pass starts within kClusterResync, however long the
+  // queue's back-off has become. The status could otherwise not report a lasting failure in time.
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);
   void AddKind(const k8s::Resource& resource);
   void WatchNetworkPolicies();
-  // Enqueues each Cluster as soon as one of its brokers leaves or returns, which changes no Kubernetes object.
+  // No Kubernetes object changes when a broker is fenced or unfenced, so no informer reports that. This task
+  // polls the brokers instead, and a Cluster is enqueued when its set of serving brokers changes.
   env::Task<void> WatchBrokers(env::StopSignal* stop);
   std::vector<PodState> ReadyBrokers(const k8s::ObjectName& cluster) const;
 

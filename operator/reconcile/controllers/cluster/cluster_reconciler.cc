@@ -63,8 +63,9 @@ bool IsCatchingUp(const api::ClusterStatus& status) {
   return status.phase == api::ClusterPhase::kUpdating && lagging != nullptr && *lagging > 0;
 }
 
-// Returns true if a step has failed because of the Lease, or because of the API server while all nodes serve. The
-// status shows such a failure only after a minute (see stall_tracker.h).
+// Returns true if a step has failed for a reason that says nothing about the Cluster's health. Either this
+// operator has lost its leader election Lease, or the API server is temporarily unavailable while all Pods
+// are ready. The status shows such a failure only if it lasts for a minute (see stall_tracker.h).
 bool IsOnlyDelayed(const ClusterObservation& observation) {
   if (absl::IsCancelled(observation.step_failure)) return true;
   const auto failed = std::ranges::find_if(observation.plan.steps, &PlannedStep::runnable);
@@ -104,13 +105,15 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     states_.erase(name);
     credentials_.Set(name, nullptr);
   }
-  // Too many Topics or Users must not keep the operator from repairing a Cluster.
+  // The operator ignores a namespace whose objects exceed its share of the cache. Topics and Users are left
+  // out of this check, so that too many of them cannot keep a Cluster from being repaired.
   std::string why = context_.WhyIgnored(name.ns, {k8s::kTopics.plural, k8s::kUsers.plural});
   if (!why.empty()) {
     if (context_.IsListing(name.ns)) co_return std::optional(kClusterPoll);
     if (cluster != nullptr) {
       Status reported = co_await ReportIgnored(cluster, std::move(why));
-      // The deleted Clusters may be what fills the share. A claim that is not cached is kept.
+      // A deleted Cluster is still finalized, because such Clusters may be the objects that fill the
+      // namespace's share of the cache. A claim that is missing from the cache is kept.
       if (cluster->meta.deleting()) {
         const LiveObjects cached = live_(name);
         reported = co_await FinalizeCluster(&context_.client, &context_.events, cluster.get(), &cached);
@@ -137,7 +140,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   const StatusOr<bool> prepared = co_await Prepare(cluster, &live);
   if (!prepared.ok()) co_return co_await FailWithoutPlan(cluster, prepared.status());
   if (!*prepared) co_return std::optional(kClusterPoll);
-  // A paused Cluster needs the field too, because the scale subresource reads it.
+  // If the spec omits `brokers`, the operator writes that field. It does so even for a paused Cluster,
+  // because the scale subresource fails without the field.
   if (cluster->brokers_omitted && cluster->errors.empty()) {
     const Status stored = co_await WriteBrokerCount(&context_.client, cluster);
     // In both cases the Cluster has a newer version, which is reconciled next.
@@ -149,7 +153,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
 
   State& state = StateOf(*cluster);
   if (!state.awaited) co_await state.restorer.Prepare(effective.get(), &live);
-  // Without its certificate, the operator would mistake a healthy Cluster for an unreachable one.
+  // The operator loads its client certificate before it contacts the brokers. Without the certificate, it
+  // would mistake a healthy Cluster for an unreachable one.
   if (!state.awaited && state.restorer.report().preparation.empty() && UsesCertificates(*cluster, live)) {
     co_await state.certificates.Load(cluster);
     if (const Status unread = state.certificates.first_read_failure(); IsApiDelay(unread))
@@ -162,7 +167,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
 }
 
 env::Task<Status> ClusterReconciler::ReportIgnored(Ref cluster, std::string why) {
-  // The revocation of a User needs the operator's certificate, even if the operator has just started.
+  // The credentials of deleted Users must be revoked even in an ignored namespace. That needs the operator's
+  // client certificate, which an operator that has just started has not loaded yet.
   co_await StateOf(*cluster).certificates.Load(cluster);
   StateOf(*cluster).due_steps = 0;
   co_return co_await WriteStatus(cluster, reporter_.ReportIgnored(*cluster, std::move(why)));
@@ -294,7 +300,8 @@ env::Task<ClusterSnapshot> ClusterReconciler::ObserveAndPlan(Ref cluster, KafkaO
     state->restorer.OnProgress(*cluster, *kafka.restore_progress);
   ClusterSnapshot observed = co_await state->observer.Observe(cluster, std::move(kafka));
   observed.observation.restore = restore;
-  // Nothing may be awaited from here on, because the plan must be based on the latest objects.
+  // The rest of this function must not use co_await. The objects could change during a suspension, and the
+  // plan must be based on the latest ones.
   state->certificates.Review(*cluster, observed.observation.membership, observed.live, &certificates);
   observed.observation.certificates = std::move(certificates);
   ClusterPlan& plan = observed.observation.plan;

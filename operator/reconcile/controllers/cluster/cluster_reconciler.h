@@ -53,7 +53,8 @@ class ClusterReconciler {
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);
   // Calls KafkaObserver::PollBrokers() for all Clusters.
   void PollBrokers();
-  // Waits for the observations in the background. Call it after the last pass and the last poll.
+  // Waits until the background tasks that observe Kafka have finished. Call it after the last calls of
+  // Reconcile() and PollBrokers().
   env::Task<void> Stop() { return observations_.WaitUntilIdle(); }
   // Records that an informer has delivered a change of an owned object. `meta` is null if it was deleted.
   void OnObjectChanged(const k8s::Resource& resource, const k8s::ObjectName& name,
@@ -61,7 +62,8 @@ class ClusterReconciler {
     expected_.OnObjectChanged(resource, name, meta);
   }
 
-  // Sets a function that fills in the fields of a status that other controllers know, before each write.
+  // Some fields of a Cluster's status come from other controllers. The reconciler calls the hook before each
+  // write of the status, so that the hook can fill in those fields.
   using StatusHook = std::function<void(const ClusterResource& cluster, api::ClusterStatus& status)>;
   void SetStatusHook(StatusHook hook) { status_hook_ = std::move(hook); }
 
@@ -92,15 +94,20 @@ class ClusterReconciler {
     RestoreDriver restorer;
     Status step_failure;  // The result of the last attempt to execute steps.
     int64_t due_steps = 0;
-    std::optional<PlannedStep> awaited;  // It is set while the objects of a backup are missing.
-    FailureTimer unplanned;              // Measures the passes that fail before they have a plan.
+    // A blocked step that replaces the whole plan. It is set while objects that must be restored from a
+    // backup are missing, or while existing claims cannot be adopted.
+    std::optional<PlannedStep> awaited;
+    // Measures how long the passes have been failing before they could compute a plan.
+    FailureTimer unplanned;
   };
 
   // Returns the state of `cluster`, which is created for its first pass.
   State& StateOf(const ClusterResource& cluster);
-  // Replaces a pass while the namespace is ignored. It changes nothing but the status.
+  // Runs instead of a normal pass while the operator ignores the Cluster's namespace (see "Ignored
+  // namespaces" in the README). It only writes the reason `why` to the status.
   env::Task<Status> ReportIgnored(Ref cluster, std::string why);
-  // Ends a pass that has failed before it had a plan. Returns `error`, which the status shows after a minute.
+  // Handles an `error` that kept a pass from computing a plan, and returns that error. If the passes have
+  // been failing in this way for a minute, the error is also written to the status.
   env::Task<Status> FailWithoutPlan(Ref cluster, Status error);
   // Adopts objects and maintains the restore record. Returns false if the pass must wait for the informers.
   env::Task<StatusOr<bool>> Prepare(Ref cluster, const LiveObjects* live);

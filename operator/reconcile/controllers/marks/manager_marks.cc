@@ -72,7 +72,9 @@ bool ClaimsTopicOf(const TopicResource& topic, const ClusterResource& cluster) {
   return !topic.status.topic_id.empty() && topic.status.cluster_id == cluster.status.cluster_id;
 }
 
-// A Topic with an invalid spec needs no confirmation, because it can only keep a mark that exists.
+// Returns true if `topic` is in another namespace and states that it manages a topic of this Cluster, but the
+// Cluster's brokers have not confirmed its topic id. A Topic with an invalid spec needs no confirmation,
+// because it never gets a new mark, and can only keep an existing one.
 bool LacksConfirmation(const TopicResource& topic, const MarkInput& input) {
   if (topic.spec.cluster || topic.meta.name.ns == input.cluster->meta.name.ns || !topic.errors.empty() ||
       !ClaimsTopicOf(topic, *input.cluster))
@@ -81,7 +83,8 @@ bool LacksConfirmation(const TopicResource& topic, const MarkInput& input) {
   return real == input.topic_ids.end() || real->second != topic.status.topic_id;
 }
 
-// Returns 0 if `topic` manages no topic of `cluster`. Among the Topics for one topic, the highest rank wins.
+// Several Topic resources can name the same Kafka topic, and the one with the highest rank gets the mark.
+// Returns the rank of `topic`, which is 0 if it manages no topic of `cluster`.
 int MarkRankOf(const TopicResource& topic, const ClusterResource& cluster) {
   if (topic.meta.deleting()) return 0;
   const bool owns = ClaimsTopicOf(topic, cluster);

@@ -1,5 +1,7 @@
-// Computes the marks (lib/kafka/manager_mark.h) of one Cluster. They must describe what the controllers enforce, so
-// a change that makes the operator enforce more also belongs here. The function is pure.
+// Computes the marks of one Cluster. A mark is an entry in Kafka's metadata that tells clients which resource
+// manages a topic, a user or the cluster, and which settings the operator enforces there (see
+// lib/kafka/manager_mark.h). If you make a controller enforce another setting, add that setting here too. The
+// functions are pure.
 #pragma once
 
 #include <map>
@@ -19,12 +21,14 @@ struct MarkInput {
   std::vector<UserRef> users = {};    // The Users that name the Cluster.
   std::string throttle = {};          // The cluster-wide throttle that the operator has set, or "".
   bool local_mode = false;
-  // The ids that the Cluster's own brokers have reported, by name.
+  // Maps the name of a topic to the topic id that the Cluster's own brokers have reported.
   std::map<std::string, std::string> topic_ids = {};
 };
 
-// Returns the topics that Topics of other namespaces claim with an id that `input.topic_ids` does not confirm. Such a
-// Topic gets no mark, because a tenant's forged broker can put any ids into its status.
+// A Topic in another namespace can state in its status that it manages a topic of this Cluster. That status
+// is not trusted, because a tenant can point a Topic at a fake broker that reports any ids. Such a Topic gets
+// a mark only if `input.topic_ids` confirms its topic id. Returns the names of the topics that lack this
+// confirmation.
 std::vector<std::string> UnconfirmedTopics(const MarkInput& input);
 
 // Returns all marks that should exist. A resource with an invalid spec keeps its mark from `stored`, because the

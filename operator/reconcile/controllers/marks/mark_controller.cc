@@ -14,15 +14,19 @@ namespace dohle::reconcile {
 namespace {
 
 constexpr int kMarkWorkers = 4;
-// Reading the marks again repairs the effects of a lagging broker and of a restore.
+// The controller caches the stored marks, and reads them again at this interval. The cache can be wrong if it
+// was read from a lagging broker, or if the metadata has been restored since.
 constexpr absl::Duration kMarkRereadInterval = absl::Minutes(10);
 constexpr absl::Duration kMarkRetryDelay = absl::Seconds(2);
-// A pass visits every resource, so changes are collected for this time per resource.
+// A pass visits every Topic and User, so it gets more expensive as their number grows. After a change, the
+// pass is delayed by this time for each Topic and User in the namespace, so that it handles many changes at
+// once.
 constexpr absl::Duration kMarkDelayPerResource = absl::Microseconds(200);
 constexpr size_t kMaxMarkBytesPerRequest = 500'000;
 constexpr size_t kMaxMarksPerRequest = 500;
 
-// The status of a Topic changes with every measurement.
+// Returns true if two versions of a Topic result in the same mark. Most of the status is ignored, because it
+// changes with every measurement.
 bool HasSameMark(const TopicResource& a, const TopicResource& b) {
   return a.manifest == b.manifest && a.file == b.file && a.meta.deleting() == b.meta.deleting() &&
          a.status.topic_id == b.status.topic_id && ReadyReason(a.status) == ReadyReason(b.status);
@@ -133,7 +137,8 @@ env::Task<Status> MarkController::Sync(const LocatedCluster* located, State* sta
   }
   kafka::Attachments wanted = PlanMarks(input, state->stored);
   if (wanted == state->stored) co_return OkStatus();
-  // Without internal TLS, nothing else proves that the address still belongs to this Cluster.
+  // Check the cluster id before writing. Without internal TLS, nothing else proves that the broker at this
+  // address still belongs to this Cluster.
   DOHLE_CO_ASSIGN_OR_RETURN(const kafka::client::ClusterView view, co_await client->client.RefreshView());
   if (view.cluster_id != state->cluster_id)
     co_return UnavailableError("the broker at the Cluster's address belongs to another cluster");

@@ -1,5 +1,8 @@
-// Keeps the marks in the metadata of each Cluster (manager_marks.h) equal to its resources. The marks are only
-// advice for people, so a failure is retried but appears in no status.
+// Stores marks in the Kafka metadata of each Cluster, and updates them when the resources change. A mark
+// tells clients which resource manages a topic, a user or the cluster (see manager_marks.h). Brokers do not
+// enforce the marks, so a failed update is retried but appears in no status.
+//
+// The class is not thread-safe. It must be used on one executor.
 #pragma once
 
 #include <functional>

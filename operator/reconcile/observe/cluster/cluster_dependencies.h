@@ -26,7 +26,9 @@ struct ClusterDependencies {
   CertificatesFetcher fetch_certificates;  // If it is not set, all nodes count as up to date.
   QuorumReportFetcher fetch_reports;       // If it is not set, no recovery is proposed.
   SampleSource samples;                    // If it is not set, all partitions count as idle.
-  CopyPermits* copies = nullptr;           // It may be null if the copies of Topics need no permits.
+  // Makes a Topic wait for the replication throttle before it copies replicas. If this is null, Topics do not
+  // wait.
+  CopyPermits* copies = nullptr;
   // Returns the names of the suspended Users of a Cluster. If it is not set, there are none.
   std::function<std::vector<std::string>(const k8s::ObjectName& cluster)> suspended_users;
 };

@@ -76,7 +76,8 @@ env::Task<void> ClusterObserver::ObserveMetrics(ClusterObservation* observation)
   const SampleRef sample = dependencies_.samples ? dependencies_.samples(ToString(name)) : nullptr;
   if (observation->observe_status.ok() && dependencies_.samples)
     traffic_.Update(sample, now, brokers, &observation->topology);
-  // An expired sample counts too, because its age does not show that a repair has finished.
+  // Even an expired sample is used here. A broker that has reported damaged replicas must count as damaged
+  // until newer metrics show that the repair has finished.
   if (sample != nullptr) {
     RepairTracker::Findings repairs = repairs_.Update(*sample, brokers);
     observation->awaiting_repair = std::move(repairs.damaged);
@@ -94,7 +95,9 @@ env::Task<StorageState> ClusterObserver::ObserveStorageIfNeeded(const ClusterObs
   const ClusterResource& cluster = *observation->cluster;
   const Membership membership =
       ComputeMembership(cluster, live_(cluster.meta.name), observation->observed_topology());
-  // Deleting the claims and the Cluster is the way to start empty, but it may also have been an accident.
+  // A new Cluster may have the name of a deleted one whose volumes are still retained. The user may have
+  // deleted the Cluster and its claims to start without data, so the new Cluster starts. It gets a warning,
+  // because the deletion may also have been an accident.
   const bool starts_empty = !membership.quorum.formed && membership.nodes.AllClaims().empty();
   if (starts_empty && cluster.errors.empty() && !cluster.spec.paused) {
     const std::vector<std::string> left = co_await FindVolumesOfPredecessor(&context_.client, &cluster);

@@ -24,8 +24,12 @@ namespace dohle::reconcile {
 struct ClusterSnapshot {
   ClusterObservation observation;  // The fields that the planner and the status reporter set are still empty.
   LiveObjects live;                // The objects that `observation` is based on.
-  StorageState storage;            // It is only observed while a claim or a retained volume needs attention.
-  std::optional<ObservedRoutes> routes;  // Set if the Cluster may have routes. `live` then contains them too.
+  // The StorageClasses and PersistentVolumes. They are only read while a claim is missing, unbound, deleted
+  // or due for a replacement, or while a retained volume may exist.
+  StorageState storage;
+  // The Gateway API routes. This is set if the Cluster needs routes or may still have some, and `live` then
+  // contains the routes too.
+  std::optional<ObservedRoutes> routes;
 };
 
 class ClusterObserver {

@@ -21,7 +21,8 @@ bool WasReportedReady(const ClusterResource& cluster, const PodState& pod) {
 }  // namespace
 
 std::vector<NodeId> DroppedBrokerFinder::Find(const ClusterObservation& observation) {
-  // A broker may have failed together with the previous operator, whose status shows that it has served.
+  // After a restart, the operator does not know which brokers were serving, and a broker may have failed in
+  // the meantime. The status that the previous operator wrote supplies that information.
   if (std::exchange(first_observation_, false)) {
     for (const PodState& pod : observation.brokers()) {
       if (WasReportedReady(*observation.cluster, pod)) served_[pod.id] = ProcessOf(pod);
@@ -30,7 +31,8 @@ std::vector<NodeId> DroppedBrokerFinder::Find(const ClusterObservation& observat
   std::vector<NodeId> dropped;
   const Topology* topology = observation.observed_topology();
   if (topology == nullptr) return dropped;
-  // A process that has started since the observation began is not the one that the topology shows.
+  // The topology is attributed to the Pods as they were when the observation began. A broker process that has
+  // started since then is not the one that the topology shows as serving.
   for (const PodState& pod : observation.earlier_pods) {
     if (pod.started && IsServing(*topology, pod.id)) served_[pod.id] = ProcessOf(pod);
   }

@@ -1,5 +1,6 @@
-// Finds the brokers that the controller has fenced although their process has served and is still running. No restart
-// explains such a broker, so the status reports it without a grace period.
+// Finds the brokers that have dropped out of the cluster. Such a broker was serving and its process is still
+// running, but the controller has fenced it. A restart cannot be the cause, so the status reports the broker
+// at once, without the usual grace period.
 //
 // Use one object for each Cluster. It is not thread-safe.
 #pragma once

@@ -17,7 +17,8 @@ namespace {
 
 constexpr absl::Duration kRequestTimeout = absl::Seconds(3);
 constexpr absl::Duration kPollTimeout = absl::Milliseconds(1500);
-// The time for which passes are put off. It covers a request to a frozen broker and the election of a new leader.
+// Reconcile passes wait this long for an observation, and then continue without a topology. The time is
+// enough for a request to a frozen broker to fail and for the quorum to elect a new leader.
 constexpr absl::Duration kMaxDelay = absl::Seconds(20);
 // An observation that no pass has taken within this time is discarded.
 constexpr absl::Duration kMaxAge = absl::Seconds(10);
@@ -39,7 +40,8 @@ env::Task<void> AskAboutQuorum(KafkaControl* kafka, KafkaAddress broker,
                                std::shared_ptr<QuorumSurvey> survey) {
   const Status confirmed = co_await kafka->ConfirmQuorum(broker);
   if (confirmed.ok()) survey->result->Set(broker);
-  // A broker that has no quorum leader explains more than another broker that does not respond.
+  // If the brokers fail in different ways, keep the error that the quorum has no leader. It tells the user
+  // more than the error that a broker does not respond.
   if (!confirmed.ok() && !IsNoQuorumLeader(survey->failure)) survey->failure = confirmed;
   if (--survey->pending == 0) survey->result->Set(survey->failure);
 }
@@ -82,7 +84,8 @@ std::optional<KafkaObservation> KafkaObserver::Take(std::shared_ptr<const Cluste
                                                     env::MonotonicTime pass_began) {
   const bool has_broker =
       std::ranges::any_of(LivePods(*cluster, dependencies_.live(cluster->meta.name)), IsReadyBroker);
-  // An observation from before the first broker was ready would report that none answers.
+  // When the first broker becomes ready, earlier observations are discarded, because they would report that
+  // no broker answers.
   const bool first_broker = !std::exchange(has_ready_broker_, has_broker) && has_broker;
   if (first_broker || cluster->meta.generation != meta_.generation ||
       cluster->meta.annotations != meta_.annotations)
@@ -159,8 +162,9 @@ env::Task<void> KafkaObserver::Observe(Request request, std::shared_ptr<KafkaObs
 }
 
 env::Task<void> KafkaObserver::ObserveBrokers(const Request& request, KafkaObservation* result) {
-  // The canary runs first, so that the state of the replicas is as fresh as possible. It needs the quorum to create its
-  // topic, however, and that wait must not delay the repairs of a cluster that may have none.
+  // The canary probe produces and consumes a test record. It normally runs before the topology is read, so
+  // that the topology is as fresh as possible. However, the probe needs the quorum to create its topic. If
+  // the quorum may be down, the probe therefore runs afterwards, so that it cannot delay the repairs.
   const bool canary_first = !addresses_.empty() && !poll_failed_ && !IsQuorumStopping(*request.cluster) &&
                             std::ssize(request.addresses) >= std::max(1, request.cluster->spec.brokers) &&
                             !LacksReadyVoters(*request.cluster, request.pods);
@@ -196,7 +200,8 @@ env::Task<void> KafkaObserver::ObserveBrokers(const Request& request, KafkaObser
 // Asks the preferred broker. If it does not respond soon, asks a broker that is known to work.
 env::Task<StatusOr<Topology>> KafkaObserver::FindTopology(const Request& request, KafkaObservation* result) {
   if (request.addresses.empty()) co_return request.no_address;
-  // A survey would only confirm what the Pods show, and delay their repair.
+  // If the Pods already show that the quorum lacks a majority, the other brokers are not asked. Their answers
+  // would only confirm that, and waiting for them would delay the repair of the Pods.
   const bool lacks_voters =
       LacksReadyVoters(*request.cluster, request.pods) || IsQuorumStopping(*request.cluster);
   KafkaAddress address = request.addresses.front();
@@ -224,8 +229,9 @@ env::Task<StatusOr<Topology>> KafkaObserver::FindTopology(const Request& request
   co_return topology;
 }
 
-// The request records its duration even if the caller has stopped waiting. A single stall must not do more than double
-// the timeouts.
+// Requests the topology, and records how long that took for Stretched(). The duration is recorded even if the
+// caller has timed out. It is capped at the current timeout, so that one very slow response cannot inflate
+// the later timeouts without limit.
 env::Task<StatusOr<Topology>> KafkaObserver::TimeTopology(KafkaAddress address,
                                                           std::shared_ptr<KafkaObserver>,
                                                           env::RunningTasks::Hold) {
@@ -247,7 +253,9 @@ env::Task<void> KafkaObserver::ObserveQuorumReports(const Request& request, Kafk
     if (!pod.pod_ip.empty()) endpoints.push_back({pod.pod_ip, static_cast<uint16_t>(api::kMetricsPort)});
   }
   result->quorum_reports = co_await fetch(endpoints, dependencies_.context.AdmitPageOf(cluster.meta.name));
-  // The requests to the brokers also time out if only the operator's network fails, or if the election has just ended.
+  // A timeout of the brokers does not prove that the quorum has no leader. The operator's own network may
+  // have failed, or an election may have just ended. If a node reports that it is the leader, correct the
+  // error.
   const auto leader = std::ranges::find(result->quorum_reports, true, &recovery::Report::leads);
   if (IsNoQuorumLeader(result->observe_status) && leader != result->quorum_reports.end()) {
     result->observe_status = UnavailableError(

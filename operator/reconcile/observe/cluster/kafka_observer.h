@@ -1,10 +1,12 @@
 // Asks the nodes of one Cluster for their state in the background, so that a frozen broker never blocks a reconcile.
 //
-// A pass calls Take(), which starts an observation if none is ready. The pass then ends, and the observer requests
-// another one when the nodes have responded. Each observation serves one pass, and only if it began after the last change
-// of the spec and after the operator's last step. The safety rules depend on that, because an older topology could
-// show a replica as in sync although the operator has just stopped its broker. If no such observation arrives in time,
-// the pass continues with an unknown topology, so that it can still create Pods and report the problem.
+// A reconcile pass calls Take() to get an observation. If none is ready, Take() starts one and the pass ends.
+// The observer requests another pass when the nodes have responded. If they do not respond in time, a pass
+// continues with an unknown topology, so that it can still create Pods and report the problem.
+//
+// Each observation is used by only one pass. An observation is discarded if it began before the last change
+// of the spec or before the operator's last step. The safety rules depend on that, because an older topology
+// could show a replica as in sync although the operator has just stopped its broker.
 //
 // The class is not thread-safe. It must be used on one executor, and owned by a shared_ptr.
 #pragma once
@@ -50,12 +52,14 @@ class KafkaObserver : public std::enable_shared_from_this<KafkaObserver> {
   // Must be called after a pass has sent a request to Kafka, or has deleted an object.
   void OnStep() { ++version_; }
 
-  // Requests a pass if other brokers serve than in the last observation, or if none responds any more. Kubernetes needs
-  // half a minute to notice a frozen broker, so call this every second. It is far cheaper than an observation.
+  // Asks a broker which brokers are serving. Requests a reconcile pass if the answer differs from the last
+  // observation, or if no broker responds. Call this every second, because Kubernetes needs half a minute to
+  // notice a frozen broker. A poll is far cheaper than a full observation.
   void PollBrokers();
 
-  // Returns true if the last known voters have no majority without those whose Pods are deleted or terminating, as in
-  // the restart of the only voter. A request to such a quorum can wait for half a minute.
+  // Returns true if so many voters have a deleted or terminating Pod that the others are not a majority. That
+  // happens, for example, while the only voter restarts. A request to such a quorum can hang for half a
+  // minute. The voters are those of the last successful observation.
   bool IsQuorumStopping(const ClusterResource& cluster) const;
 
  private:
@@ -78,7 +82,8 @@ class KafkaObserver : public std::enable_shared_from_this<KafkaObserver> {
                                              env::RunningTasks::Hold);
   env::Task<void> CompareBrokers(std::shared_ptr<KafkaObserver>, env::RunningTasks::Hold);
 
-  // A timeout must not feed the overload that causes it, so each one grows with the time that a topology takes.
+  // Returns `timeout`, extended by twice the time that the last request for the topology took. An overloaded
+  // cluster responds slowly, and fixed timeouts would cause retries that add to its load.
   absl::Duration Stretched(absl::Duration timeout) const { return timeout + 2 * topology_duration_; }
   env::MonotonicTime Now() const { return dependencies_.context.env.clock.Now(); }
   KafkaControl& kafka() const { return dependencies_.cluster.kafka; }

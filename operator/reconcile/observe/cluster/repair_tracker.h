@@ -1,5 +1,6 @@
-// Remembers which brokers of one Cluster have reported damaged replicas, because a metrics page that cannot be
-// read does not show that a repair has finished. The class does no I/O and is not thread-safe.
+// Remembers which brokers of one Cluster have reported damaged replicas in their metrics. If the metrics of
+// such a broker cannot be read later, the broker still counts as damaged, because nothing shows that its
+// repair has finished. The class does no I/O and is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +16,8 @@ namespace dohle::reconcile {
 
 class RepairTracker {
  public:
-  // A broker that has just become ready is missing from a sample too, so a shorter gap is not reported.
+  // A ready broker is reported once its metrics have been missing for this long. A shorter gap is normal,
+  // because the latest sample does not yet include a broker that has just become ready.
   static constexpr absl::Duration kMaxPageGap = absl::Seconds(30);
 
   // Both lists contain only ready brokers.

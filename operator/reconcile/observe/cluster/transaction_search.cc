@@ -40,7 +40,8 @@ bool IsUnsearched(const Topology& topology, const TopicPartition& name) {
 env::Task<void> TransactionSearch::Update(KafkaControl* kafka, const ClusterResource* cluster,
                                           absl::Duration timeout, env::MonotonicTime now,
                                           KafkaObservation* observation) {
-  // An earlier operator has found one, so only a successful search can show that it has ended.
+  // If the operator has just started and the stored status reports a hanging transaction, the result counts
+  // as unknown until a search succeeds. Only a successful search can show that the transaction has ended.
   const int64_t* reported = cluster->status.hanging_transactions.get();
   if (next_search_ == env::MonotonicTime() && reported != nullptr && *reported > 0)
     failed_searches_ = kMaxFailedTransactionSearches + 1;
@@ -51,7 +52,8 @@ env::Task<void> TransactionSearch::Update(KafkaControl* kafka, const ClusterReso
     const auto found = co_await env::WithTimeout(timeout, std::move(search));
     failed_searches_ = found.ok() ? 0 : failed_searches_ + 1;
     if (found.ok()) {
-      // Only a search of its own partition can show that a transaction has ended.
+      // The search skips partitions whose leader does not respond. The hanging transactions that were found
+      // there earlier stay in the list, because nothing shows that they have ended.
       std::erase_if(hanging_, [&](const auto& each) { return !IsUnsearched(topology, each.partition); });
       hanging_.insert(hanging_.end(), found->begin(), found->end());
     }

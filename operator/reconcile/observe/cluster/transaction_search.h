@@ -14,8 +14,9 @@ namespace dohle::reconcile {
 
 class TransactionSearch {
  public:
-  // Sets `hanging_transactions` and `transactions_known` in `observation`, whose topology must already be set. It first
-  // searches for at most `timeout` if that is due. The arguments must outlive the task.
+  // Sets `hanging_transactions` and `transactions_known` in `observation`, whose topology must already be
+  // set. If a new search is due, the method first runs it, and waits at most `timeout` for the result. The
+  // arguments must outlive the task.
   env::Task<void> Update(KafkaControl* kafka, const ClusterResource* cluster, absl::Duration timeout,
                          env::MonotonicTime now, KafkaObservation* observation);
 

@@ -87,7 +87,8 @@ void AddBrokerValue(std::string_view metric, double value, BrokerPage& page) {
   if (metric == kGroupShardsMetric) page.group_shards = ReportedBytes(value);
   if (metric == kBytesInMetric) page.bytes_in = value;
   if (metric == kBytesOutMetric) page.bytes_out = value;
-  // A broker with object storage omits its health while it starts, but it has found no problem then.
+  // While a broker starts, it publishes the metric of its object storage cache, but not yet the metric of the
+  // store's health. It has found no problem at that point, so the store counts as healthy.
   if (metric == kStoreCacheMetric && !page.object_storage_healthy) page.object_storage_healthy = true;
   if (metric == kStoreHealthyMetric) page.object_storage_healthy = value > 0;
   AddTieredSize(metric, value, page.tiered);
@@ -96,7 +97,8 @@ void AddBrokerValue(std::string_view metric, double value, BrokerPage& page) {
 }
 
 void AddToPage(const MetricSample& sample, BrokerPage& page) {
-  // The parser rejects negative values, of which only kKeysMismatch has a meaning.
+  // The parser leaves a negative value unset. Only kMatchingKeysMetric has a meaningful negative value, which
+  // is kKeysMismatch, so an unset value of that metric is read as a mismatch.
   const bool is_mismatch = !sample.value && sample.name == kafka::kMatchingKeysMetric;
   if (!sample.value && !is_mismatch) return;
   const double value = sample.value.value_or(kafka::kKeysMismatch);

@@ -32,7 +32,9 @@ struct KeyOrderMeasurement {
   int32_t partitions = 0;  // The number of partitions that have reported their keys.
   std::array<int32_t, kafka::kPartitioners.size()> matching_keys = {};  // The index is the partitioner.
   int64_t late_records = 0;
-  // Maps a withheld partition and a group to the partition that the group must finish first.
+  // After a topic has grown, brokers withhold a new partition from a consumer group until the group has read
+  // the older records of the same keys. This maps the withheld partition and the group to the partition that
+  // holds those older records.
   std::map<std::pair<int32_t, std::string>, int32_t> withheld;
   std::set<std::string> groups_without_offsets;
   std::set<std::string> producers_at_risk;  // See kafka::kProducerAtRiskMetric.
@@ -75,14 +77,16 @@ struct BrokerPage {
   std::optional<double> cpu_seconds, bytes_in, bytes_out;
   // The rate of each of these counters is the saturation of the resource, from 0 to 1.
   std::optional<double> processor_busy_seconds, disk_busy_seconds;
-  // More than half of the slots can be empty, so they hold only pointers.
+  // This is a node_hash_map to save memory. More than half of a hash table's slots can be empty, and here an
+  // empty slot costs only one pointer.
   absl::node_hash_map<std::string, Topic, StringHash, StringEqual> topics;
   // The reports about the topics that keep the order of their keys, by topic.
   std::map<std::string, KeyOrderMeasurement, std::less<>> key_orders;
   std::map<std::string, GrownTopicReaders, std::less<>> grown_topics;
   // The positions of the groups that have not committed an offset, by group, topic and partition.
   StringMap<std::map<std::string, std::map<int32_t, int64_t>, std::less<>>> start_offsets;
-  // The number of partitions of __consumer_offsets, and the number of those whose groups this page covers.
+  // `group_shards` is the number of partitions of __consumer_offsets. `loaded_group_shards` is the number of
+  // them that this broker has loaded as a group coordinator. The page covers only the groups of those.
   int64_t group_shards = 0, loaded_group_shards = 0;
   bool has_damaged_replicas = false;
   // These are unset for a broker without object storage.

@@ -95,7 +95,8 @@ std::vector<double> SampleWindow::PartitionBytesInPerSecond(std::string_view top
   for (const BrokerInterval& broker : brokers_) {
     const auto& before = broker.before->TopicOrEmpty(topic).partitions;
     for (const auto& [index, after] : broker.after->TopicOrEmpty(topic).partitions) {
-      // The counter of a new leader may include an earlier leadership.
+      // Skip a partition that the broker did not lead at the start of the window. Its counter may include
+      // bytes from an earlier time as leader, so the increase is unknown.
       const auto known = before.find(index);
       if (index >= partitions || known == before.end()) continue;
       rates[static_cast<size_t>(index)] +=

@@ -29,8 +29,9 @@ struct ClusterSample {
 
   // Returns true if all `partitions` partitions of `topic` are known to have no record with a key.
   bool IsKeyless(std::string_view topic, int32_t partitions) const;
-  // Returns what all brokers report about the order of the keys of `topic`. Returns nothing if a broker has not
-  // responded, or if a group coordinator is missing, because some groups would then seem not to wait.
+  // Combines the brokers' reports about the order of the keys of `topic` (see lib/kafka/key_order.h). Returns
+  // nothing if a broker has not responded, or if a partition of __consumer_offsets has no loaded coordinator.
+  // The result could then omit consumer groups that are still waiting for a partition.
   std::optional<KeyOrderMeasurement> KeyOrderOf(std::string_view topic) const;
   // Returns the sizes of `topic`. They are unset unless it is tiered, and each of its `partitions` partitions
   // has exactly one leader that has reported them.
@@ -64,7 +65,8 @@ class SampleWindow {
   const std::vector<BrokerInterval>& brokers() const { return brokers_; }
   // Returns the rate at which producers wrote to `topic`, or nothing unless brokers() has all ready brokers.
   std::optional<double> BytesInPerSecond(std::string_view topic) const;
-  // Returns that rate for each of the first `partitions` partitions, as far as brokers() has measured it.
+  // Returns the rate at which producers wrote to each of the first `partitions` partitions of `topic`. The
+  // rate is 0 for a partition that no broker in brokers() led at both ends of the window.
   std::vector<double> PartitionBytesInPerSecond(std::string_view topic, int32_t partitions) const;
 
  private:

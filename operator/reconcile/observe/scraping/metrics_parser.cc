@@ -77,7 +77,8 @@ void MetricsParser::Feed(std::string_view piece) {
 }
 
 void MetricsParser::ParseLine(std::string_view line) {
-  // Most lines of a page are skipped. Algorithms would be slow here, because the everyday build does not inline them.
+  // This code runs for every line of a page, and most lines are skipped. It uses a plain loop, because the
+  // standard algorithms are slow in the development build, which does not inline them.
   sample_.name = line.substr(0, line.find(' '));
   sample_.name = sample_.name.substr(0, sample_.name.find('{'));
   const size_t length = sample_.name.size();

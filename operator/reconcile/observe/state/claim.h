@@ -52,8 +52,8 @@ struct Claim {
   std::string restore_point;     // See kRestorePointAnnotation.
   // True if the claim belongs to a static quorum, which the operator does not run.
   bool static_quorum = false;
-  // The Kubernetes Node for which the volume was provisioned, or else kHostAnnotation. It is "" if there is
-  // neither.
+  // The Kubernetes Node for which the volume was provisioned. If Kubernetes has not recorded one, this is the
+  // value of kHostAnnotation, or "" if that annotation is missing too.
   std::string host;
   bool provisioned_for_host = false;
   std::string zone, zone_label;  // See resources::kZoneAnnotation and resources::kZoneLabelAnnotation.
@@ -92,7 +92,8 @@ struct Claim {
   bool retained = false;
   bool failed = false;      // True if the log directory is offline after an I/O error.
   bool unwritable = false;  // True if it is offline because it is full or write-protected.
-  // The state of `host`. It is only known for a local volume that keeps its Pod from being scheduled.
+  // The state of the Kubernetes Node `host`. The operator reads it only if the volume is local to that Node
+  // and the Pod cannot be scheduled. Otherwise it is kUnknown.
   NodeState host_state = NodeState::kUnknown;
 
   // Returns true if this claim has the StorageClass `wanted`, or was requested with it. In both cases,

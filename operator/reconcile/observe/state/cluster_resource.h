@@ -22,19 +22,24 @@ struct ClusterResource {
   std::vector<api::FieldError> errors;
   // The spec as it is stored in the API server. Only this directory reads it, and all later stages use the typed fields.
   api::RawJson stated_spec;
-  // The names in the stated storage.volumes, if that list exists. `spec` also has the volumes that were removed from it.
+  // The names of the volumes that the user lists in spec.storage.volumes. It is unset if that field is
+  // omitted. `spec` can have more volumes, because a volume stays in use after the user has removed it from
+  // the list.
   std::optional<std::vector<std::string>> listed_volumes;
   bool brokers_omitted = false;  // True if `stated_spec` has no `brokers`.
   api::StringPairs kept_config;  // The entries of `spec.config` that `stated_spec` no longer contains.
-  api::Protections protections;  // The protections in `spec`, and those that `stated_spec` omits.
-  api::ClusterStatus status;     // The status without status.autoscaling.
+  // The settings that protect the Cluster, such as a listener's TLS. They stay in effect even if the user
+  // omits them from the spec (see api/protections.h).
+  api::Protections protections;
+  api::ClusterStatus status;  // The status without status.autoscaling.
   // The autoscaler (controllers/scalers/broker_scaler.h) owns this part of the status, and the reconciler owns the
   // rest.
   std::optional<api::AutoscalingStatus> autoscaling;
-  // The earlier spec.objectStorage if `stated_spec` omits it, until no Pod uses it. It is also part of `spec`
-  // until the status confirms that no topic is tiered.
+  // If the user has removed spec.objectStorage, this holds the previous value for as long as a Pod uses it.
+  // `spec` keeps that value too, until the status confirms that no topic is tiered.
   api::RawJson omitted_object_storage;
-  // The reconciler sets this while the nodes restore that point (see controllers/backup/restore_driver.h).
+  // While the nodes restore a backup, the reconciler sets this to the number of the restore point (see
+  // controllers/backup/restore_driver.h).
   std::optional<int64_t> restore_point;
 };
 

@@ -1,9 +1,10 @@
 // Moves a Cluster through the stages of internal TLS (api::InternalTlsStage). All functions are pure.
 //
-// Nodes can talk to each other only if their stages are equal or adjacent. Each Pod records its stage, and new
-// Pods get the stage that is one step beyond the Pod that is furthest from the goal. The ordinary rolling
-// restart does the rest. The operator therefore keeps no state, and it may restart or reverse the direction at
-// any time. A Cluster without Pods goes to its goal at once.
+// Two nodes can talk to each other only if their stages are equal or adjacent, so a running Cluster advances
+// one stage at a time. Each Pod records its stage. The operator finds the Pod that is furthest from the goal,
+// and gives new Pods the stage that follows that Pod's stage. The ordinary rolling restart then replaces the
+// Pods that have another stage. The operator needs no state of its own, so it may restart or reverse the
+// direction at any time. A Cluster without Pods goes to its goal at once.
 //
 // The claims record the goal, because they outlive the Pods and the Cluster.
 #pragma once
@@ -30,9 +31,10 @@ struct InternalTlsState {
   // The listener through which some Pod connects to brokers in plaintext, or "" if none does.
   std::string plaintext_listener;
 
-  // Returns true if the operator connects to api::kReplicationPort. On the way up, it does so as early as
-  // possible, which tests the certificates before the nodes depend on them. On the way down, it leaves as early
-  // as possible, so that broken certificates cannot block the way back.
+  // Returns true if the operator connects to the brokers with TLS, on api::kReplicationPort. While TLS is
+  // being enabled, the operator switches to TLS as early as possible, which tests the certificates before the
+  // nodes depend on them. While TLS is being disabled, it switches to plaintext as early as possible, so that
+  // broken certificates cannot block the change.
   bool OperatorUsesTls() const {
     return wanted ? lowest >= api::InternalTlsStage::kAllowed : highest == api::InternalTlsStage::kRequired;
   }
@@ -53,8 +55,9 @@ struct InternalTlsPlan {
 
 InternalTlsPlan PlanInternalTls(const InternalTlsState& state);
 
-// Returns `spec` without the settings that must wait for the last stage. These are the authorisation, and the
-// security of the listener that some nodes still use in plaintext. No other listener is ever weakened.
+// Returns the part of `spec` that can be in effect at `stage`. Before the last stage, kRequired, some nodes
+// still connect to each other in plaintext. The result then has no authorisation, and the listener that those
+// nodes use has neither TLS nor authentication. All other listeners are unchanged.
 api::ClusterSpec SpecInForce(api::ClusterSpec spec, const InternalTlsState& state,
                              api::InternalTlsStage stage);
 

@@ -15,7 +15,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// `log.retention.bytes` is missing, because its default is unlimited.
+// This list omits `log.retention.bytes`. Its default is unlimited, so removing that key never reduces
+// retention.
 constexpr std::string_view kOtherRetentionKeys[] = {
     "log.cleaner.delete.retention.ms", "log.cleaner.min.compaction.lag.ms", "offsets.retention.minutes"};
 constexpr std::string_view kLogCleanupPolicyKey = "log.cleanup.policy";

@@ -39,7 +39,8 @@ void ReadRecordedState(const k8s::ObjectMeta& claim, Member* member) {
     member->last_copy = last_copy == "none" ? LastCopy::kNone : LastCopy::kPossible;
 }
 
-// The name identifies a claim that the spec lists, even if its labels were changed.
+// Reads a claim and finds its node and its volume. For a volume that the spec lists, the node is taken from
+// the claim's name, so that the claim is recognised even if its labels were changed.
 Claim ReadClaimOf(const ClusterResource& cluster, const OwnedObject& object) {
   Claim claim = ReadClaim(object.meta, *object.body);
   claim.node = NodeOf(object.meta);
@@ -78,7 +79,9 @@ void AddClaims(const ClusterResource& cluster, const LiveObjects& live, Nodes* n
     if (claim.removal != Removal::kDone) ++claims_in_use[quorum->cluster_id];
     Merge(*quorum, &quorums[quorum->cluster_id]);
   }
-  // Claims disagree while a provisional id is being replaced, or if one comes from another cluster's backup.
+  // The claims can record different cluster ids. That happens while the operator replaces a provisional id
+  // with the real one, or if a claim was restored from another cluster's backup. Prefer a quorum that has
+  // formed, then the id in the status, and then the id with the most claims in use.
   const auto rank = [&](const Quorum& quorum) {
     return std::tuple(quorum.formed, quorum.cluster_id == cluster.status.cluster_id,
                       claims_in_use[quorum.cluster_id]);
@@ -88,7 +91,9 @@ void AddClaims(const ClusterResource& cluster, const LiveObjects& live, Nodes* n
   }
 }
 
-// The mount that holds a log directory (resources::LogDirs) is named after its volume, or after its claim in local mode.
+// Marks `claim` as failed or unwritable if `broker` reports its log directory as offline. The directory is
+// recognised by the name of its parent (see resources::LogDirs). That is the name of the volume, or the name
+// of the claim in local mode.
 void ReadOfflineState(const BrokerInfo& broker, Claim* claim) {
   for (const std::string& path : broker.failed_directories) {
     const std::string parent = path.substr(0, path.rfind('/'));
@@ -100,23 +105,28 @@ void ReadOfflineState(const BrokerInfo& broker, Claim* claim) {
   }
 }
 
-// Returns the state of a broker that reports no last copy now. An earlier report counts until the broker withdraws it.
+// Decides whether a broker may hold the last copy of records, given that it does not report one now. If its
+// claims record an earlier report, that report stays valid until the broker gives a complete answer without
+// one.
 LastCopy RecordedLastCopy(const Member& recorded, const BrokerInfo* broker) {
-  // The evidence may be in a failed directory, and only a cordoned broker counts it.
+  // The answer is incomplete if a log directory has failed, because the last copy may be in that directory. A
+  // broker that is being drained must also be cordoned, because only then does it report its last copies.
   const bool responds = broker != nullptr && !broker->log_dirs.empty() &&
                         broker->failed_directories.empty() &&
                         (broker->cordoned || recorded.removal == resources::Removal::kNone);
   return recorded.may_have_last_copy() && responds ? LastCopy::kNone : recorded.last_copy;
 }
 
-// A drained broker that is down cannot report whether it has the last copy of a partition without a leader.
+// Returns true if `node` is a drained broker that is down and whose claims will be deleted, while some
+// partition has no leader. The broker may have the last copy of that partition, and cannot report it.
 bool MayHideLastCopy(const api::ClusterSpec& spec, const Topology& topology, const Node& node) {
   return spec.storage.scale_down_policy == api::DeletionPolicy::kDelete && node.fenced && node.recorded &&
          node.recorded->removal == Removal::kDraining && ReplicasOn(topology, node.id) == 0 &&
          CountLeaderless(topology) > 0;
 }
 
-// A scheduled Pod proves where the node is. The claims remember that while the node has no such Pod.
+// Returns the zone of `node`, or "" if it is unknown. A scheduled Pod is the best evidence. While the node
+// has no such Pod, the zone comes from the annotations of its claims.
 std::string ObservedZone(const api::ClusterSpec& spec, const Node& node, const BrokerInfo* broker) {
   if (!spec.rack_topology_key) return "";
   const std::string of_pod = node.pod.zone_label == spec.rack_topology_key ? node.pod.zone : "";
@@ -129,7 +139,9 @@ std::string ObservedZone(const api::ClusterSpec& spec, const Node& node, const B
   return returns ? broker->rack : of_pod;
 }
 
-// The status does the same as the registration above, but also while the cluster cannot be observed.
+// A broker that has lost its claims must return to its previous zone. ObservedZone() takes that zone from the
+// broker's registration, which is only available while the Kafka cluster can be observed. This function takes
+// it from the Cluster's status instead.
 void RecallZones(const ClusterResource& cluster, Nodes* nodes) {
   if (cluster.spec.zones.empty()) return;
   for (const api::ZoneStatus& zone : cluster.status.fault_tolerance.zones) {
@@ -210,7 +222,8 @@ Nodes ObserveNodes(const ClusterResource& cluster, const LiveObjects& live, cons
     node.zone = ObservedZone(cluster.spec, node, broker);
   }
   RecallZones(cluster, &nodes);
-  // A tenant can forge the annotations, and the status and the metrics repeat each zone several times.
+  // The zones come from annotations, in which a tenant can put very long values. Such a value is discarded,
+  // because the status and the metrics repeat each zone several times.
   constexpr size_t kMaxZoneBytes = 63;  // This is the limit for the value of a label.
   for (auto& [id, node] : nodes.by_id) {
     if (node.zone.size() > kMaxZoneBytes) node.zone = std::string();

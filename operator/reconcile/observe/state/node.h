@@ -27,15 +27,18 @@ struct Node {
   NodeId id = kNoNode;
   PodState pod;               // It is empty if the node has no Pod.
   std::vector<Claim> claims;  // The existing claims. Those that the spec lists come first, in its order.
-  // The state that the claims record. A claim that is being deleted still counts while it has the operator's
-  // finalizer, or while the node has a Pod that is not being deleted.
+  // The membership state that the annotations of the claims record. It is unset if no claim counts. A claim
+  // that is being deleted still counts while it has the operator's finalizer, or while the node has a Pod
+  // that is not being deleted.
   std::optional<resources::Member> recorded;
   // These are false if the Kafka cluster could not be observed. A dedicated controller is never registered.
   bool serving = false, fenced = false, votes = false;
-  // The broker's current report, or else the last one that its claims record.
+  // States whether the broker's volumes may hold the last copy of some records. The value comes from the
+  // broker's current report. If there is none, it is the last report that the claims record.
   resources::LastCopy last_copy = resources::LastCopy::kNeverReported;
-  // The node's value of the label spec.rack.topologyKey, or "" if it is unknown. ComputeMembership() chooses it for a
-  // new node, and it sets `next_zone` for a dedicated controller that must move.
+  // `zone` is the value of the Node label that spec.rack.topologyKey names, or "" if it is unknown. For a new
+  // node, ComputeMembership() chooses the zone. It also sets `next_zone` if the node is a dedicated
+  // controller that must move to another zone.
   std::string zone = {}, next_zone = {};
 
   // Returns true if `claim`, which must be one of `claims`, is known to have lost its volume or its disk.
@@ -49,7 +52,8 @@ struct Node {
     return pod.ExitedWith(kDiskFailureExitCode) ||
            std::ranges::any_of(claims, [this](const Claim& claim) { return HasLost(claim); });
   }
-  // A Pod that was created now would wait for such a claim.
+  // Returns true if one of the claims is being deleted. A Pod that was created now could not start until that
+  // claim has been replaced.
   bool has_terminating_claim() const { return std::ranges::any_of(claims, &Claim::deleting); }
   bool has_claim_deleted_under_pod() const { return std::ranges::any_of(claims, &Claim::deleted_under_pod); }
 };
@@ -57,8 +61,9 @@ struct Node {
 struct Nodes {
   std::map<int32_t, Node> by_id;    // Every node that has a Pod, a claim, a registration, a vote or a zone.
   std::vector<Claim> other_claims;  // The claims that belong to no node.
-  // The quorum, merged from all claims, or nullopt if no claim describes one. It is formed if any claim
-  // records that. It has dedicated controllers only if a claim that is still in use records that.
+  // The metadata quorum as the annotations of the claims describe it, or nullopt if no claim does. The quorum
+  // counts as formed if any claim says so. It counts as having dedicated controllers only if a claim says so
+  // whose node has not been removed.
   std::optional<resources::Quorum> quorum;
 
   // Returns an empty record without an ID if `by_id` lacks the node.
@@ -78,9 +83,10 @@ std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects
 // Returns the ID at the end of the name of a Pod or a claim, or -1.
 int32_t IdInName(std::string_view name);
 
-// Removes the observers from `quorum` that were last caught up before the claim of their node's first volume
-// was created. That volume holds the metadata log. The quorum leader keeps reporting a node's previous disk
-// for minutes, and if that disk were added as a voter, it would never vote. `now_ms` is the wall-clock time.
+// After a node has got a new disk, the quorum leader keeps listing the previous disk as an observer for
+// minutes. If the operator added that observer as a voter, it would never vote. This function therefore
+// removes each observer from `quorum` that was last caught up before its node's first claim was created. The
+// volume of that claim holds the metadata log. `now_ms` is the wall-clock time.
 void DropStaleObservers(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,
                         QuorumInfo* quorum);
 

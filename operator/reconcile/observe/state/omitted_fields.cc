@@ -73,7 +73,8 @@ void KeepVolumes(const Json& earlier, Json* spec) {
       return k8s::FindString(candidate, "name") == k8s::FindString(old, "name");
     });
     if (volume == volumes.end()) {
-      // The volume may hold data, which the CRD cannot know.
+      // The user has removed a volume from the list. The volume may hold data, which the CRD's validation
+      // cannot check, so it is put back.
       volumes.insert(volumes.begin() + static_cast<ptrdiff_t>(std::min(i, volumes.size())), old);
       continue;
     }
@@ -83,13 +84,16 @@ void KeepVolumes(const Json& earlier, Json* spec) {
 }
 
 api::Protections KeepClusterProtections(Json earlier, const api::ClusterStatus& status, Json* spec) {
-  // A link without mirrors protects nothing, and removing it is the last step of every migration.
+  // An omitted spec.link normally stays in effect. Once the link has no mirrors, it may be removed by
+  // omission, because it protects nothing, and because every migration ends with its removal.
   if (earlier.is_object() && !IsStated(*spec, "link") && status.link && status.link->mirrors == 0)
     earlier.erase("link");
   return api::KeepProtections(k8s::kClusters, earlier, spec);
 }
 
-// A manifest from before a protection may also turn off the internal TLS that this protection needs.
+// A rollback to an older manifest can omit a protective setting, such as the authorisation, and also set
+// spec.internalTls to false. The omitted setting stays in effect (see api/protections.h). If that setting
+// needs internal TLS, this function keeps internal TLS on too.
 void KeepInternalTls(Json* object, ClusterResource* cluster) {
   if (cluster->protections.kept.empty() || k8s::FindBool(*object, "spec.internalTls", true)) return;
   if (api::CheckWithoutInternalTls(api::DecodeClusterSpec(*object).value).empty()) return;
@@ -135,7 +139,9 @@ void ResolveSpec(const Json& earlier, ClusterResource* cluster) {
       CopyIfOmitted(earlier, "rack.zones", &spec);
     if (IsStated(spec, "objectStorage.backup"))
       CopyIfOmitted(earlier, "objectStorage.backup.retentionDays", &spec);
-    // Nodes without the keys would upload plain records during the rolling restart, and could not read the archive.
+    // If the spec omits the encryption of a store that is in use, the earlier setting stays in effect. Nodes
+    // that restarted without the keys would upload unencrypted records, and could not read the existing
+    // objects.
     if (!cluster->status.cluster_id.empty() &&
         k8s::FindString(spec, "objectStorage.url") == k8s::FindString(earlier, "objectStorage.url"))
       CopyIfOmitted(earlier, "objectStorage.encryption", &spec);

@@ -15,8 +15,9 @@
 
 namespace dohle::reconcile {
 
-// Returns true if that condition has that reason, which records that an omitted spec.objectStorage is not
-// needed.
+// After the user has removed spec.objectStorage, the operator keeps using the store until no topic needs it.
+// Returns true if `status` records that this point has been reached. The condition kObjectStorageCondition
+// then has the reason kReasonStopping.
 bool IsRemovingObjectStorage(const api::ClusterStatus& status);
 
 // Decodes `cluster->stated_spec` and sets `spec`, `errors`, and the fields that describe omissions. `earlier`

@@ -17,9 +17,12 @@ namespace dohle::reconcile {
 inline constexpr int64_t kDamagedDataExitCode = 3;
 inline constexpr int64_t kDiskFailureExitCode = 4;
 
-// On a Pod that was recreated with the proven revision: the digest of the spec that it did not get.
+// During a rolling restart, the operator may recreate a Pod from the last spec that is known to work (see
+// rolling/proven_revision.h). This annotation of such a Pod holds the digest of the newer spec that the Pod
+// did not get.
 inline constexpr std::string_view kWithheldAnnotation = "dohle.dev/withheld-revision";
-// On a Pod that was created because Kubernetes had rejected another revision: the message of that rejection.
+// If Kubernetes rejects a Pod, the operator may create the Pod from another revision of the spec instead.
+// This annotation of the created Pod holds the message of the rejection.
 inline constexpr std::string_view kRejectionAnnotation = "dohle.dev/rejection";
 
 // The state of a Kubernetes Node. kGone means that the Node object was deleted. kOutOfService means that it
@@ -57,14 +60,17 @@ struct PodState {
   api::InternalTlsStage internal_tls = api::InternalTlsStage::kDisabled;
   std::string plaintext_listener;  // See resources::RecordedSecurity.
   bool has_certificates = false;   // True if the Pod mounts the Secret with the nodes' certificates.
-  // If the broker container last ended for lack of memory, these hold a clause with the limit and the remedy,
-  // and the time of the kill. They stay set while the container runs again.
+  // If the broker container was last killed for lack of memory, `out_of_memory` is a message that names the
+  // limit and the remedy, and `out_of_memory_ms` is the time of the kill. Both stay set after the container
+  // has restarted.
   std::string out_of_memory;
   int64_t out_of_memory_ms = 0;
   // True if Kubernetes has marked the Pod as not ready because its kubelet has stopped reporting.
   bool kubelet_silent = false;
   std::string ns;
-  // Only LivePods() sets these. An orphan, or the Pod of a deleted Cluster with the same name, is only `owned`.
+  // `owned` is true if the Pod belongs to the Cluster, and `controlled` is true if its controller reference
+  // also has the Cluster's UID. An orphaned Pod, or the Pod of a deleted Cluster with the same name, is owned
+  // but not controlled. Only LivePods() sets these fields.
   bool owned = false, controlled = false;
   int64_t created_ms = 0;
   bool container_running = false;

@@ -1,5 +1,6 @@
-// A Cluster is Degraded while it has an unacknowledged loss (see lib/kafka/loss.h). Only a person can end that state,
-// so the operator's own work must not wait for it.
+// After records have been lost, a Cluster is Degraded until a person acknowledges the loss (see
+// lib/kafka/loss.h). Work that the operator does only for a Ready Cluster must not wait for that
+// acknowledgement.
 #pragma once
 
 #include <string_view>

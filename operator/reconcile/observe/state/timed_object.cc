@@ -15,9 +15,10 @@ namespace {
 
 constexpr const char* kCreationField = "creationTimestamp";
 constexpr const char* kDeletionField = "deletionTimestamp";
-// The two clocks are not read at the same instant, so a smaller change of their difference is not a jump.
+// The operator detects a jump of the wall clock by comparing it with the monotonic clock. The two are not
+// read at the same instant, so their difference must change by at least this much to count as a jump.
 constexpr int64_t kMinClockJumpMs = 1000;
-// This bounds the sums below, whatever an object claims.
+// A longer deletionGracePeriodSeconds is reduced to this value, so that the sums of times cannot overflow.
 constexpr int64_t kMaxGraceSeconds = int64_t{365} * 24 * 3600;
 
 // `Json` is k8s::Json, with or without const.
@@ -29,10 +30,12 @@ void VisitStatusTimes(Json& value, const std::string& path, TimeVisitor<Json> vi
   if (value.is_string() && (path.ends_with("Time") || path.ends_with("At"))) visit(path, value);
   if (!value.is_structured()) return;
   for (auto it = value.begin(); it != value.end(); ++it) {
-    // The order of the conditions and of the containers can change.
+    // The path identifies an element of a list by its type or name instead of its index, because the order of
+    // the conditions and of the containers can change.
     std::string name =
         value.is_object() ? it.key() : k8s::FindString(*it, "type", k8s::FindString(*it, "name"));
-    // A condition can change twice within the second that its time names.
+    // Timestamps have a resolution of one second, so a condition can change and keep its timestamp. The path
+    // includes the condition's status, so that such a change is still noticed.
     if (value.is_array()) name += k8s::FindString(*it, "status");
     // The end of a container moves from `state` to `lastState` when the container restarts.
     if (name == "lastState" && !k8s::Find(value, "state.terminated")) name = "state";
@@ -77,7 +80,8 @@ TimedObject::TimedObject(OwnedObject object, const TimedObject* previous, bool a
     }
     times_[path] = sighting;
   });
-  // A time that has not changed must keep its exact value.
+  // Unless the wall clock has jumped, reuse the previous offset between the two clocks. A timestamp that has
+  // not changed then converts to exactly the same value as before.
   const bool continues =
       previous != nullptr && std::abs(wall_ms - now_ms - previous->origin_ms_) < kMinClockJumpMs;
   Convert(continues ? previous->origin_ms_ : wall_ms - now_ms);

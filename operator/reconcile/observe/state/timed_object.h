@@ -16,12 +16,14 @@ namespace dohle::reconcile {
 // One version of a cached object. It is not thread-safe, even through const methods.
 class TimedObject {
  public:
-  // `previous` is the cached object with the same name, or null. `at_start` must be true if the object may have existed
-  // before this process. Its timestamps then count as seen CertainAgeMs() ago.
+  // `previous` is the cached object with the same name, or null. `at_start` must be true if the object may
+  // have existed before the operator started. The operator has then not seen when the timestamps were
+  // written, so it uses CertainAgeMs() to estimate their age.
   TimedObject(OwnedObject object, const TimedObject* previous, bool at_start, const env::Clock& clock);
 
-  // Returns the object with the times of creation and all times in its status on the wall clock of `clock`. The time of
-  // deletion is the end of the grace period. The ages stay right if that clock is set.
+  // Returns the object with its timestamps converted to the wall clock of `clock`. That covers the creation
+  // time, the deletion time, which is the end of the grace period, and all times in the status. If the wall
+  // clock jumps, the timestamps move with it, so their ages stay correct.
   const std::shared_ptr<const OwnedObject>& Get(const env::Clock& clock) const;
 
   k8s::ObjectMeta meta;  // It has the original times.
