@@ -36,7 +36,8 @@ std::vector<ResourceEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus
   const api::Condition& ready = *api::FindCondition(status.conditions, kReadyCondition);
   const bool is_ready = ready.status == "True";
   const bool ready_changed = std::exchange(ready_, is_ready).value_or(is_ready) != is_ready;
-  // A loss has events of its own, and must not hide those of the operations that continue.
+  // An unacknowledged loss of records does not count as a problem here, because it has its own events.
+  // Operations continue despite a loss, and a problem would suppress the event that reports their end.
   const std::string_view problem = DegradedReason(status) == kReasonRecordsLost ? "" : DegradedReason(status);
   const bool problem_changed = problem != std::exchange(problem_, std::string(problem));
   const api::Condition& progressing = *api::FindCondition(status.conditions, kProgressingCondition);

@@ -25,8 +25,9 @@ class ClusterEventFilter {
   std::vector<ResourceEvent> OnStatus(const api::ClusterStatus& status,
                                       const std::optional<Operation>& operation, int64_t now_ms);
 
-  // Returns true if `step`, which has just been carried out, deserves an event of its own. Routine steps get
-  // one only outside an operation, where they repair a change that was made outside the operator.
+  // Returns true if `step`, which has just been carried out, deserves an event of its own. A routine step,
+  // such as the creation of a Pod, gets none during an operation, because the operation has its own events.
+  // At other times it does get one, because it then repairs a change that was made outside the operator.
   bool IsWorthAnEvent(const PlannedStep& step) const;
 
  private:

@@ -36,7 +36,8 @@
 
 namespace dohle::reconcile {
 
-// Reports an obstacle at once, and ahead of its symptoms.
+// Converts an obstacle into a problem for ClusterPlan::node_problems. The status reports those problems
+// without a grace period, and ranks them above their symptoms, such as a Pod that keeps crashing.
 inline NodeProblem ProblemOf(const Obstacle& obstacle) {
   return {std::string(obstacle.reason.value_or(kReasonStepBlocked)), AsSentence(obstacle.text)};
 }
@@ -74,7 +75,8 @@ struct KafkaObservation {
   Topology topology;
   // True if no broker has reached a leader of the quorum for longer than an election takes.
   bool election_overdue = false;
-  // The losses in the metadata. Like `topology`, they need `observe_status`. They are unset if their request has failed.
+  // The losses of records that the cluster's metadata lists (see lib/kafka/loss.h). Like `topology`, the
+  // field is valid only if `observe_status` is OK. It is unset if the request for the losses has failed.
   std::optional<std::vector<kafka::Loss>> losses = std::vector<kafka::Loss>();
   std::vector<kafka::health::HangingTransaction>
       hanging_transactions;                // The result of the last complete search.
@@ -83,7 +85,8 @@ struct KafkaObservation {
   KafkaAddress bootstrap;  // The address of the broker that responded. Actions are sent to it.
   Features features;       // It is empty if the feature levels are unknown.
   std::optional<std::vector<std::string>> tiered_topics;  // See ObjectStorageFacts.
-  // The nodes are asked for these only while the quorum has no known leader or is being recovered.
+  // Each node's own report about the metadata quorum. The operator requests these reports only while the
+  // quorum has no known leader or is being recovered.
   std::vector<recovery::Report> quorum_reports;
   std::optional<backup::BackupStatus> restore_progress;  // It is only requested during a restore.
 
@@ -123,7 +126,8 @@ struct ClusterObservation : KafkaObservation {
 
   std::span<const PodState> brokers() const { return WithRole(pods, Role::kBroker); }
   std::span<const PodState> controllers() const { return WithRole(pods, Role::kController); }
-  // The Pod of a frozen broker stays ready long after the controller has fenced the broker.
+  // Returns true if `pod` is ready and its broker is not known to be fenced. Readiness alone is not enough,
+  // because the Pod of a frozen broker stays ready long after the controller has fenced the broker.
   bool serves(const PodState& pod) const {
     const BrokerInfo* broker = observe_status.ok() ? FindBroker(topology, pod.id) : nullptr;
     return pod.ready && (broker == nullptr || !broker->fenced);

@@ -40,7 +40,8 @@ struct ConditionValue {
   bool is_true() const { return status == true; }
 };
 
-// Returns true if no broker is running because the user wants that. Deleted claims can keep all Pods away too.
+// Returns true if the user has stopped or hibernated the Cluster, and no broker is running. The absence of
+// Pods alone is not enough, because deleted claims can also keep all Pods from being created.
 bool Stopped(const ClusterObservation& s) {
   const bool controllers = s.cluster->spec.hibernated && !s.controllers().empty();
   const bool requested = s.cluster->spec.hibernated || !s.membership.stopped.empty();
@@ -68,7 +69,8 @@ const ClusterProblem* FindOutage(const Diagnosis& diagnosis) {
   return found == diagnosis.problems.end() ? nullptr : &*found;
 }
 
-// The Cluster is healthy only if it was observed and accepts writes.
+// Returns the Degraded condition. It is False with the reason Healthy only if the cluster was observed and
+// accepts writes.
 ConditionValue Degraded(const ClusterObservation& s, const Diagnosis& diagnosis) {
   const ClusterProblem* outage = FindOutage(diagnosis);
   for (const ClusterProblem& problem : diagnosis.problems) {
@@ -84,7 +86,9 @@ ConditionValue Degraded(const ClusterObservation& s, const Diagnosis& diagnosis)
   return {false, kReasonHealthy, "The operator has found no problem."};
 }
 
-// A stalled step is usually the symptom of another problem. It need not affect clients, so Ready ignores it.
+// Returns `degraded`, or a condition that reports the stalled steps if there is no other problem. Other
+// problems take precedence, because a stall is usually their symptom. The Ready condition ignores stalls,
+// because they need not affect clients.
 ConditionValue WithStall(const ClusterObservation& s, ConditionValue degraded) {
   if (s.stalled.empty() || degraded.is_true() || Stopped(s)) return degraded;
   return {true, StallReason(s.stalled), StallMessage(s.stalled)};
@@ -100,7 +104,9 @@ api::PlanStep PublishedStep(const ClusterObservation& s, const PlannedStep& step
   return published;
 }
 
-// A loss stops neither clients nor the operator, so every other problem takes precedence in Degraded.
+// If `degraded` reports a healthy Cluster, replaces it with the unacknowledged `loss` of records, or with
+// Unknown if some check could not be made. Every other problem takes precedence, because a past loss stops
+// neither clients nor the operator.
 ConditionValue WithLosses(const ClusterObservation& s, ConditionValue degraded, const std::string& loss) {
   if (degraded.reason != kReasonHealthy) return degraded;
   if (!loss.empty()) return {true, kReasonRecordsLost, loss};
@@ -126,7 +132,8 @@ bool WaitsToFillBroker(const ClusterObservation& s) {
   return false;
 }
 
-// Unlike Progressing, this condition never takes its final value merely because the operator cannot continue.
+// Returns the Balanced condition, which is True only if the balancer has found nothing to move. Progressing
+// cannot show that, because it also becomes False when the operator is unable to continue.
 ConditionValue Balanced(const BalanceVerdict& verdict) {
   if (!verdict.reason.empty()) return {verdict.reason == kReasonUpToDate, verdict.reason, verdict.message};
   return {std::nullopt, kReasonNotObserved,
@@ -214,7 +221,8 @@ ConditionValue Ready(const ClusterObservation& s, const Diagnosis& diagnosis, co
   };
   if (s.ready_brokers() == 0) return not_ready(kReasonWaitingForBrokers, ReadyCountText(s) + " are ready.");
   if (outage != nullptr) return not_ready(outage->reason, outage->message);
-  // The diagnosis ignores offline partitions during a start, even if something else degrades the Cluster.
+  // During a start, the diagnosis does not list offline partitions as a problem. The Cluster must still not
+  // be Ready while it has any, so they are checked here.
   if (const ClusterSummary* summary = diagnosis.summary.get();
       summary != nullptr &&
       summary->health.offline_partitions + summary->health.below_min_in_sync_partitions > 0)
@@ -323,7 +331,8 @@ api::ClusterPhase PhaseOf(const ClusterObservation& s, const ConditionValue& rea
   using enum api::ClusterPhase;
   if (s.cluster->meta.deleting()) return kDeleting;
   if (!s.cluster->errors.empty()) return kInvalid;
-  // A pause must not hide an outage, but a Cluster that was paused from the start has none.
+  // A paused Cluster that has an outage gets the phase Degraded, so that the pause does not hide the outage.
+  // That does not apply to a Cluster that was created paused and has never run.
   const bool has_run = !s.cluster->status.cluster_id.empty() || s.ready_brokers() > 0;
   if (s.cluster->spec.paused) return has_run && degraded.is_true() && !ready.is_true() ? kDegraded : kPaused;
   if (Stopped(s) && s.cluster->spec.hibernated) return kHibernated;
@@ -371,7 +380,8 @@ std::vector<api::ControllerStatus> ControllersOf(const ClusterObservation& s) {
   return controllers;
 }
 
-// Another problem may outrank a hanging transaction in Degraded, so the alert needs this figure.
+// Returns status.hangingTransactions. Alerts need this separate figure, because the Degraded condition names
+// only the most important problem, which may be another one.
 api::Observed<int64_t> CountHangingTransactions(const ClusterObservation& s) {
   const bool known = s.observe_status.ok() && s.transactions_known;
   if (known || !s.hanging_transactions.empty())
@@ -400,7 +410,8 @@ api::ClusterStatus FiguresOf(const ClusterObservation& s, const ClusterSummary* 
     status.under_replicated_partitions = api::Observed(summary->health.under_replicated_partitions);
     status.fault_tolerance = FindTopicsAtRisk(s.topology);
   } else {
-    // Only the identity of the cluster outlives an observation. Its health does not.
+    // The cluster could not be observed. Its id and its voters are kept from the previous status, but the
+    // figures about its health become unknown.
     status.cluster_id = s.cluster->status.cluster_id;
     status.last_known_voters = s.cluster->status.last_known_voters;
   }

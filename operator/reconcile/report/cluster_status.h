@@ -21,9 +21,9 @@ std::string OutageMessage(const api::ClusterStatus& status);
 // such as those that need approval. Other blocked steps are counted.
 int64_t CountDue(const std::vector<PlannedStep>& steps);
 
-// Returns true if the Cluster that has `status` is not Ready because it is new, stopped or starting after a
-// stop. Once the cluster ID is known, the start also ends when the Ready condition reports a problem as its
-// reason.
+// Returns true if the Cluster that has `status` is not Ready because it is new, stopped, being restored or
+// starting after a stop. A Cluster without a cluster ID counts as starting until it is Ready. A Cluster with
+// an ID no longer counts as starting once its Ready condition names a problem as the reason.
 bool IsStarting(const api::ClusterStatus& status);
 
 // Returns true if the Cluster has a problem that routine operations cause for a moment, such as a failed
@@ -32,7 +32,7 @@ bool IsStarting(const api::ClusterStatus& status);
 // time.
 bool HasTransientProblem(const ClusterObservation& observation, int64_t now_ms);
 inline constexpr int64_t kTransientProblemGraceMs = 10'000;
-// A start or a restart excuses a node that is not ready for at most this time.
+// A node may be unready for this long during a start or a restart. After that, the status reports a problem.
 inline constexpr int64_t kMaxStartMs = 300'000;
 
 // Returns the status for the wall clock time `now_ms`. docs/reference/conditions.md explains the conditions.

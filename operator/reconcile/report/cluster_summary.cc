@@ -11,7 +11,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// The diagnosis names the missing voters itself, so the result has none.
+// Converts `topology` to the input of the health checks in lib/kafka/health. The result omits the voters,
+// because diagnosis.cc reports missing voters itself.
 kafka::health::Observation HealthObservationOf(const Topology& topology) {
   using enum kafka::health::BrokerState;
   kafka::health::Observation observed;

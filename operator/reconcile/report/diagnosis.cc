@@ -18,10 +18,12 @@
 namespace dohle::reconcile {
 namespace {
 
-// The reasons of blocked steps that explain why Pods do not start or form no quorum, in the order of their rank.
+// A blocked step with one of these reasons explains why Pods do not start or form no quorum, so it is
+// reported ahead of those symptoms. The most important reason comes first.
 constexpr std::string_view kRootCauseSteps[] = {kReasonForeignVolume, kReasonAllVolumesLost,
                                                 kReasonQuorumLost, kReasonStorageClassUnusable};
-// A kill is reported for this long after the container has recovered. The kubelet resets its back-off then.
+// If a container was killed for lack of memory and runs again, the kill is still reported until it is this
+// old. The kubelet resets the container's restart back-off after the same time.
 constexpr int64_t kRecentKillMs = 600'000;
 
 // Returns true if the operator is in the middle of a change that may take replicas out of sync.
@@ -75,8 +77,9 @@ std::vector<int32_t> PresumedVoters(const ClusterObservation& s) {
   return voters;
 }
 
-// Explains a quorum without a leader in which enough `voters` have ready Pods. The Pod of a frozen node stays ready for
-// a while, but that node does not answer the operator's request for its report.
+// Returns the explanation for a quorum that has no leader, although enough `voters` have ready Pods. The Pod
+// of a frozen node stays ready for a while, so the text names the voters that have not answered the
+// operator's request for their quorum report.
 std::string ReadyVotersText(const ClusterObservation& s, const std::vector<int32_t>& voters) {
   std::vector<std::string> silent;
   for (const int32_t id : voters) {
@@ -211,7 +214,9 @@ class ProblemFinder {
     }
   }
 
-  // A rolling restart can also stop a whole zone, so the Nodes of all its brokers must be down or missing.
+  // Reports each zone that is down. It is not enough that none of the zone's brokers serves, because a
+  // rolling restart can cause that too. The Kubernetes Nodes of all those brokers must also be down or
+  // missing.
   void AddDownZones() {
     for (const std::string& zone : s_.membership.down_zones) {
       size_t brokers = 0, without_node = 0;
@@ -254,7 +259,8 @@ class ProblemFinder {
          /*transient=*/true});
   }
 
-  // Adds the kills in the Pods that are ready again if `recovered` is true, and otherwise in the other Pods.
+  // Reports the containers that were killed for lack of memory. If `recovered` is true, it covers only the
+  // Pods that are ready again, and otherwise only those that are not ready.
   void AddMemoryKills(bool recovered) {
     for (const PodState& pod : s_.pods) {
       if (pod.out_of_memory.empty() || pod.deleting || pod.ready != recovered) continue;
@@ -341,7 +347,8 @@ class ProblemFinder {
     }
     for (const kafka::health::Problem& problem : summary_->health.problems) {
       if (problem.kind == HealthKind::kOfflineBroker) {
-        // No restart explains a broker that has dropped out, so it gets no grace period.
+        // A broker has dropped out if it was fenced without being restarted. That is never part of a routine
+        // operation, so the problem gets no grace period.
         const bool dropped_out = Has(s_.dropped_out, problem.node);
         if (dropped_out || IsPodReady(problem.node))
           Add({kReasonBrokerUnreachable, MessageOf(problem), !dropped_out});
@@ -367,7 +374,8 @@ class ProblemFinder {
         Add({kReasonPartitionsOffline, MessageOf(problem), changing || !s_.all_ready(),
              problem.stops_writes});
       } else if (problem.kind == HealthKind::kLeaderNotServing) {
-        // A new or moved partition can be missing from one list of the logs.
+        // A leader can briefly omit a new or moved partition from the description of its log directories, so
+        // this problem is transient.
         Add({kReasonPartitionsOffline, MessageOf(problem), /*transient=*/true,
              /*stops_writes=*/!s_.in_grace_period});
       } else if (problem.kind == HealthKind::kBelowMinInSync) {
@@ -388,7 +396,9 @@ class ProblemFinder {
                        problem.text, *stopped, s_.cluster->meta.name.name, s_.cluster->meta.name.ns);
   }
 
-  // Unlike with DataDamaged, replacing the volume is no remedy, because it may hold the last copy of other records.
+  // Reports the brokers that are waiting for the repair of damaged replicas. Unlike the message for the
+  // reason DataDamaged, this one does not suggest replacing the volume, because the volume may hold the last
+  // copy of other records.
   void AddDamagedReplicas() {
     const std::vector<NodeId>& ids = s_.awaiting_repair;
     if (ids.empty() || IsStopRequested(s_)) return;

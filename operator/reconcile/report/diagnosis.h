@@ -20,7 +20,9 @@ struct ClusterProblem {
   bool transient = false;
   // True if clients cannot write to some partition. The Cluster is then not Ready, even in the grace period.
   bool stops_writes = false;
-  // True if the message explains its own consequences, so that the advice for a symptom would mislead.
+  // If clients cannot write, the Degraded condition normally appends the message about that outage to the
+  // message about its cause. This flag prevents that. Set it if `message` already explains the consequences,
+  // and the general advice for an outage would mislead.
   bool self_contained = false;
 };
 

@@ -22,9 +22,10 @@ namespace dohle::reconcile {
 // own canary topic is ignored.
 api::FaultToleranceStatus FindTopicsAtRisk(const Topology& topology);
 
-// Sets what the loss of each of `zones` would mean, in addition to the failures that `topology` already has. `zone_of`
-// has the zone of each node, by ID. A result stays unknown if it depends on a node that is missing there.
-// A zone can be any group of nodes that fail together, so this function also judges the Kubernetes Nodes.
+// Determines for each of `zones` whether the cluster would survive the loss of that zone, on top of the
+// failures that `topology` already shows. `zone_of` maps the ID of each node to its zone. A result stays
+// unknown if it depends on a node that `zone_of` lacks. A zone can be any group of nodes that fail together,
+// so callers also use this function for the loss of a Kubernetes Node.
 //
 // The partitions survive if each one, including those of the internal topics, keeps min.insync.replicas serving in-sync
 // replicas. The quorum survives if the voters that have caught up keep a majority.

@@ -15,7 +15,8 @@ namespace dohle::reconcile {
 // read, because a loss does not end when the brokers stop. The function is pure.
 std::string LossMessage(const ClusterObservation& observation);
 
-// Records a warning if `after` has a loss that `before` lacks, and a normal event when the last one is acknowledged.
+// Compares the condition RecordsLost in `before` and `after`. Records a warning if the condition is new or
+// its message has changed, and a normal event if it has disappeared because all losses are acknowledged.
 void EmitLossEvents(const ClusterResource& cluster, const std::vector<api::Condition>& before,
                     const std::vector<api::Condition>& after, EventSink* events);
 

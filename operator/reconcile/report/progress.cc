@@ -91,7 +91,9 @@ std::string BlockedRestartSummary(const ClusterObservation& s, const std::vector
                      NamedControllersOrBrokers(not_ready), NamedControllersOrBrokers(blocked));
 }
 
-// A fenced controller stops under the rules of a restart, but it does not return.
+// Returns true if `step` restarts a node. PlannedStep::restart() also covers a controller that the user
+// stops, because the same safety rules apply. That step is excluded here, since the controller does not start
+// again.
 bool IsRestart(const PlannedStep& step) {
   return step.restart() != nullptr && step.restart()->intent != Intent::kStopController;
 }

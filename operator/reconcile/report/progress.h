@@ -84,8 +84,10 @@ struct WorkProgress {
   std::optional<int64_t> progressed_ms;
 };
 
-// A plan makes progress if its operation has fewer items left, or if its steps or its bytes to copy fall to a
-// new minimum. A step that is retried, or a replica that never gains on its leader, is not progress.
+// Tracks when the plan of one Cluster last made progress, for the metrics. A plan makes progress if its
+// operation has fewer items left, or if the number of its steps or of its bytes to copy falls to a new
+// minimum. Retrying a step is not progress, and neither is copying a replica that never gets closer to its
+// leader.
 class WorkTracker {
  public:
   // Updates progress(). The observations must be passed in chronological order.

@@ -17,7 +17,8 @@ struct RestoreReport {
   std::string reason, message;  // The Cluster has no condition Restored if `reason` is empty.
   std::optional<api::RestoreStatus> status;
   int64_t partitions_left = 0, bytes_left = 0;
-  // If there are any, these steps are the whole plan, and no certificate may be issued yet.
+  // The steps that must finish before the nodes can start to restore. While there are any, the operator plans
+  // nothing else and issues no certificates.
   PlannedSteps preparation;
 
   bool complete() const { return status && status->complete; }

@@ -17,7 +17,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// Finding a suggestion takes about a millisecond, and the length of a condition's message is limited.
+// The message explains at most this many unknown keys of spec.config. Finding a similar valid key to suggest
+// takes about a millisecond for each, and the length of a condition's message is limited.
 constexpr int kMaxExplainedKeys = 5;
 
 std::string UnknownKeysMessage(const ClusterResource& cluster) {
@@ -134,7 +135,7 @@ void SetDifferences(const ClusterResource& cluster, const std::vector<SpecDiffer
 void EmitDifferences(const ClusterResource& cluster, const std::vector<SpecDifference>& differences,
                      std::string* reported, EventSink* events) {
   for (const SpecDifference& difference : differences) {
-    // The stages of the switch of TLS already have the events of their restarts.
+    // A switch of internal TLS gets no event here, because its rolling restarts already emit events.
     if (difference.reason == kReasonRollingRestart || reported->find(difference.message) != std::string::npos)
       continue;
     events->Record(k8s::kClusters, cluster.meta, "Reconcile",

@@ -27,8 +27,9 @@ std::vector<SpecDifference> FindDifferences(const ClusterObservation& observatio
 void SetDifferences(const ClusterResource& cluster, const std::vector<SpecDifference>& differences,
                     int64_t now_ms, std::vector<api::Condition>* conditions);
 
-// Emits an event for each of the `differences` whose message is not part of `reported`, and then stores their messages
-// there. It must be called on the executor of `events`.
+// Emits an event for each of the `differences` that is new. `reported` holds the messages of the previous
+// call, and a difference is new if its message is not among them. The function then replaces `reported` with
+// the current messages. It must be called on the executor of `events`.
 void EmitDifferences(const ClusterResource& cluster, const std::vector<SpecDifference>& differences,
                      std::string* reported, EventSink* events);
 

@@ -14,11 +14,13 @@
 namespace dohle::reconcile {
 namespace {
 
-// A plan whose steps or obstacles keep getting new names is going round in circles.
+// The tracker remembers at most this many steps and this many obstacles. A plan that keeps producing new ones
+// is assumed to be in a loop, so further ones do not count as progress.
 constexpr size_t kMaxRememberedTexts = 10'000;
 constexpr size_t kMaxCausesInMessage = 3;
 
-// Sizes and counts change all the time, so they do not make a text a new one.
+// Removes the digits from `text` before it is compared. Sizes and counts in a message change all the time,
+// and such a change must not make an obstacle or a step look new.
 std::string WithoutDigits(std::string text) {
   std::erase_if(text, [](char c) { return absl::ascii_isdigit(static_cast<unsigned char>(c)); });
   return text;
@@ -27,7 +29,8 @@ std::string WithoutDigits(std::string text) {
 std::string StepName(const PlannedStep& step) {
   return step.description.action + " " + step.description.object;
 }
-// Several steps can have the same name, and one of them may succeed while the other fails.
+// Returns the key under which the failures of `step` are tracked. It includes the reason, because several
+// steps can have the same action and object, and one of them may succeed while another fails.
 std::string AttemptName(const PlannedStep& step) {
   return StepName(step) + WithoutDigits(step.description.reason);
 }
@@ -77,7 +80,9 @@ bool StallTracker::Backlog::Shrinks(int64_t items, int64_t bytes, int64_t now_ms
   const bool shrinks = !is_new && (items < fewest_items_ || (items > 0 && bytes < fewest_bytes_));
   most_items_ = std::max(most_items_, items);
   fewest_items_ = is_new ? items : std::min(fewest_items_, items);
-  // Producers enlarge a partition while its copy is held up, so an old minimum would hide that the copy has resumed.
+  // Progress is measured against the fewest bytes that were ever left, but that minimum expires. While a copy
+  // is held up, producers enlarge the partition. If the copy then resumes, it would take a long time to get
+  // below the old minimum, and would still look stalled.
   if (is_new || shrinks || now_ms - fewest_bytes_ms_ >= kMaxSilentMs / 2) {
     fewest_bytes_ = bytes;
     fewest_bytes_ms_ = now_ms;
@@ -142,7 +147,8 @@ std::vector<StalledStep> StallTracker::Observe(const ClusterObservation& observe
     return {};
   }
   const bool copied = ObserveBacklogs(observed, now_ms);
-  // The other steps may be queued behind an intended wait. It only suspends the timer, because it may begin again and again.
+  // While a step waits on purpose, for example for a back-off, the other steps may be queued behind it, so
+  // the timer is paused. The timer is not reset, because a wait that keeps recurring would then hide a stall.
   const bool excused = std::ranges::any_of(
       steps, [](const PlannedStep& step) { return IsIntended(step) && !step.background(); });
   const int64_t elapsed_ms = now_ms - std::exchange(observed_ms_, now_ms).value_or(now_ms);
@@ -183,7 +189,8 @@ std::string StallMessage(const std::vector<StalledStep>& stalled) {
   std::set<std::string> causes;
   std::vector<std::string> sentences;
   for (const StalledStep& one : stalled) {
-    // The steps that wait for a failed one add nothing.
+    // If some steps have failed, the message omits those that only wait, because they may be waiting for the
+    // failed ones.
     if (one.failed != stalled.front().failed || sentences.size() == kMaxCausesInMessage) break;
     if (!causes.insert(one.cause).second) continue;
     sentences.push_back(AsSentence(fmt::format("The step {} on {} has {} for more than a minute: {}",

@@ -1,9 +1,11 @@
-// Finds the steps of a plan that have failed, or have waited without progress, for kMaxSilentMs. A planner may therefore
-// take any obstacle for a brief one, and needs no timer for the case that it lasts.
+// Finds the stalled steps of a plan, so that the status can report them. A step is stalled if it has been
+// failing, or has waited without progress, for kMaxSilentMs. A planner can therefore mark any obstacle as
+// brief, and needs no timer of its own in case the obstacle lasts.
 //
-// A step can wait for the steps before it, so the waits end whenever the plan makes progress. That is the case if a step
-// leaves the plan, if a step gets an obstacle that it has not had before, or if less data remains to be copied. Whatever
-// repeats itself is no progress. A failure counts whatever the other steps do.
+// A step may only be waiting for the steps before it, so the timer of all waiting steps restarts whenever the
+// plan makes progress. The plan makes progress if a step leaves it, if a step gets an obstacle that it has
+// not had before, or if less data remains to be copied. A step or an obstacle that keeps coming back counts
+// only the first time. A step that keeps failing is stalled even if the other steps make progress.
 #pragma once
 
 #include <array>
@@ -57,7 +59,7 @@ class StallTracker {
 // Returns the sentences for a condition or an event, which name the first few distinct causes. `stalled` must not be
 // empty.
 std::string StallMessage(const std::vector<StalledStep>& stalled);
-// Returns the reason that belongs to that message.
+// Returns the reason for a condition or an event whose message is StallMessage(stalled).
 std::string_view StallReason(const std::vector<StalledStep>& stalled);
 
 }  // namespace dohle::reconcile

@@ -17,8 +17,9 @@
 namespace dohle::reconcile {
 namespace {
 
-// No start excuses a node that the operator restarts because it has failed, so it counts as not ready since
-// this time.
+// A starting node may be unready for kMaxStartMs before the status reports it. A node that the operator
+// restarts because it has failed must be reported at once. Such a node is therefore recorded as unready since
+// this time, which is far in the past.
 constexpr int64_t kFailedNodeSinceMs = INT64_MIN / 2;
 
 bool RepairsFailedNode(Intent intent) {
@@ -26,8 +27,9 @@ bool RepairsFailedNode(Intent intent) {
          intent == Intent::kWipeDirectory;
 }
 
-// Returns the nodes that the status of an earlier operator has reported as failed, in the form of `since_ms` below.
-// The Pod that replaces a failed one would otherwise look like an ordinary start.
+// Returns the nodes that the stored `status` reports as failed, each mapped to kFailedNodeSinceMs. The
+// operator calls this after its own restart. It would otherwise mistake the Pod that replaces a failed one
+// for an ordinary start.
 std::map<NodeId, int64_t> FailedNodesIn(const api::ClusterStatus& status, const std::vector<PodState>& pods) {
   static constexpr std::string_view kFailures[] = {kReasonBrokerUnreachable, kReasonNodeDown,
                                                    kReasonPodFailing, kReasonVolumeFailed};
@@ -66,8 +68,9 @@ std::vector<NodeId> FindOverdueNodes(ClusterObservation* observed, int64_t now_m
   return overdue;
 }
 
-// Only a broker's own answer shows the state of its volumes. The grace period excuses a missing answer, but
-// that must not end a known problem of a volume. Afterwards, the missing answer is itself reported.
+// Keeps a full or failed volume in the status while a broker does not answer. Only the broker can report the
+// state of its volumes, and a missing answer is not reported during the grace period. The Cluster would
+// therefore look healthy for a moment. After the grace period, the status reports the missing answer instead.
 void KeepVolumeProblem(const ClusterObservation& observed, const api::ClusterStatus& previous,
                        api::ClusterStatus* status) {
   const std::string_view reason = DegradedReason(previous);
@@ -176,7 +179,8 @@ void StatusReporter::EmitEvents(const ClusterObservation& observed, const api::C
     log::Info("operator", "Cluster {}: {}: {}", ToString(name), event.reason, event.note);
     events_.Record(k8s::kClusters, cluster.meta, "Reconcile", event);
   }
-  // The filter announces only the problem that ranks first.
+  // The event filter above emits an event only for the problem that the Degraded condition names. If that is
+  // another problem, a new stall needs its own event.
   const std::vector<StalledStep>& stalled = observed.stalled;
   if (!std::exchange(history->stalled, !stalled.empty()) && history->stalled &&
       DegradedReason(status) != StallReason(stalled))
@@ -186,7 +190,8 @@ void StatusReporter::EmitEvents(const ClusterObservation& observed, const api::C
 
 api::ClusterStatus StatusReporter::ReportIgnored(const ClusterResource& cluster, std::string why,
                                                  const char* reason) {
-  // The cache may have ignored the last status that was written.
+  // Start from the status that was reported last, if there is one. The informer's copy may be outdated,
+  // because the cache may have dropped the updates of an ignored namespace.
   const auto [entry, is_first] = statuses_.try_emplace(cluster.meta.name, cluster.status);
   api::ClusterStatus& status = entry->second;
   const api::Condition* ready = api::FindCondition(status.conditions, kReadyCondition);

@@ -15,8 +15,11 @@
 namespace dohle::reconcile {
 
 // Keeps the history that a status depends on: how long a problem has lasted, how fast an operation advances
-// and which events have been emitted. After a restart, the operator finds the failed nodes in the stored status. The
-// loss of the remaining history only delays an estimate or repeats an event. All methods must be called on the operator's executor.
+// and which events have been emitted. The history is only in memory. After a restart, the operator recovers
+// the list of failed nodes from the stored status. Losing the rest only delays an estimate or repeats an
+// event.
+//
+// All methods must be called on the operator's executor.
 class StatusReporter {
  public:
   // `events` and `clock` must outlive the reporter.
@@ -28,9 +31,10 @@ class StatusReporter {
   // `starting`, `was_ready`, `overdue`, `stalled` and `in_grace_period`.
   api::ClusterStatus Report(env::MonotonicTime observed_at, ClusterObservation* observed);
 
-  // Returns the status for a Cluster that the operator cannot observe at all, for example because its namespace is
-  // ignored, and emits an event when that begins. It keeps the fields that hold state, and claims nothing about the
-  // present health.
+  // Returns the status for a Cluster that the operator cannot observe at all, for example because its
+  // namespace is ignored. Emits an event when the Cluster enters that state. The conditions and figures that
+  // describe the Cluster's health become unknown. The fields in which the operator stores its own state are
+  // kept.
   api::ClusterStatus ReportIgnored(const ClusterResource& cluster, std::string why,
                                    const char* reason = kReasonNamespaceIgnored);
 
@@ -39,7 +43,8 @@ class StatusReporter {
 
   // Records that `step` has failed or was refused. The status shows `error` if that continues for a minute.
   void StepFailed(const ClusterResource& cluster, const PlannedStep& step, const Status& error);
-  // Forgets how long the steps have waited. Call it while this operator may not execute them.
+  // Resets the timers that detect stalled steps. Call it while this operator is not the leader, because it
+  // cannot execute the steps then.
   void ForgetWaits(const k8s::ObjectName& cluster);
 
   // Discards the history of a Cluster that no longer exists.

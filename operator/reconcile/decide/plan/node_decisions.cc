@@ -23,7 +23,8 @@ void RenderMetadata(const ObjectDecisions& decisions, DesiredObject* object) {
 void RenderPod(const PodDecisions& decisions, DesiredObject* pod) {
   RenderMetadata(decisions, pod);
   if (!decisions.needs_rack) return;
-  // Another revision causes the restart, and the recorded settings explain it.
+  // The broker must restart to get its rack. Changing the desired revision triggers that restart, and the
+  // entry in the recorded settings supplies the reason that the plan shows.
   Json& annotations = pod->body["metadata"]["annotations"];
   Json& revision = annotations[std::string(resources::kRevisionAnnotation)];
   revision = revision.get<std::string>() + "-rack";

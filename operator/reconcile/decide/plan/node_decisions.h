@@ -1,5 +1,6 @@
-// Collects what the concerns have decided about the Pods, the claims and the evictions of a Cluster's nodes, and renders
-// each of these objects once. No concern edits their JSON. The functions are pure.
+// Several planners, such as those for racks and volumes, need to change the Pods, claims and
+// PodDisruptionBudgets of a Cluster. They do not edit the JSON of those objects. Each planner records its
+// decisions in the structs below, and RenderObjects() applies all decisions at once. The functions are pure.
 #pragma once
 
 #include <algorithm>
@@ -43,7 +44,8 @@ struct ClaimDecisions : ObjectDecisions {
   std::vector<std::string> access_modes;
 };
 
-// States which Pods of a role Kubernetes may evict. A later value is stricter.
+// States which Pods of a role Kubernetes may evict. The values are ordered from the least strict to the
+// strictest.
 enum class Evictions { kUsual, kOnlyUnready, kNone };
 
 struct NodeDecisions {

@@ -73,8 +73,9 @@ bool HasRackInitContainer(const OwnedObject& pod) {
   });
 }
 
-// Returns the annotations of `desired` that the containers of `pod` need for their next start, and that the Pod
-// lacks. They also read the request for a recovery of the quorum, which RecoverySteps() delivers.
+// The containers of a Pod read some annotations when they start. Returns those whose value in `desired` must
+// be copied to `pod` before its next start. The request for a recovery of the quorum is such an annotation
+// too, but RecoverySteps() writes that one.
 Json MissingStartAnnotations(const Json& desired, const OwnedObject& pod) {
   Json missing = Json::object();
   const Json* wanted = k8s::Find(desired, "metadata.annotations");
@@ -87,7 +88,8 @@ Json MissingStartAnnotations(const Json& desired, const OwnedObject& pod) {
     add(resources::kRackNodeAnnotation);
     add(resources::kRackAnnotation);
   }
-  // The initial voters are only ever cleared, because another list may not fit the Pod's spec.
+  // The list of initial voters may be cleared, but is never replaced with another list. A new list may not
+  // fit the spec with which this Pod was created.
   if (!pod.meta.Annotation(resources::kInitialControllersAnnotation).empty() &&
       AnnotationOf(desired, resources::kInitialControllersAnnotation).empty())
     add(resources::kInitialControllersAnnotation);
@@ -151,7 +153,8 @@ class ObjectPlanner {
     }
   }
 
-  // Describes an update whose first difference is at `path`, if it means more to users than that field's name.
+  // By default, the reason of an update only names the first field that differs, which is `path`. This
+  // replaces the description of `step` for the fields that have a clearer explanation.
   void Explain(const OwnedObject& object, const std::string& path, PlannedStep* step) const {
     const k8s::Resource& resource = step->object()->resource;
     const auto removal = removal_reasons_.find(NodeOf(object.meta));
@@ -179,8 +182,9 @@ class ObjectPlanner {
       step.priority = Priority::kBackground;
   }
 
-  // The spec, including changes by admission webhooks, stays until the Pod is replaced. Most of it is immutable,
-  // and changing the rest would restart containers.
+  // Updates the labels and annotations of a running Pod. The Pod keeps its spec, including any changes by
+  // admission webhooks, until it is replaced. Most of the spec is immutable, and changing the rest would
+  // restart containers.
   void ChangePodMetadata(const DesiredObject& desired, const OwnedObject& pod) {
     DesiredObject kept = MetadataOfRunningPod(desired, pod);
     if (!FirstDifference(kept.body, *pod.body)) return;
@@ -189,8 +193,9 @@ class ObjectPlanner {
     Change(kept, pod);
   }
 
-  // An outdated Pod may stay for a long time, and must be able to start during that time. A patch preserves the rest of
-  // its metadata, which belongs to its own revision.
+  // A Pod with outdated settings may wait a long time for its restart, and its containers must be able to
+  // start in the meantime. This adds the annotations that they need for that. It uses a patch, because the
+  // rest of the Pod's metadata must keep describing the old revision.
   void PatchOutdatedPod(const DesiredObject& desired, const OwnedObject& pod) {
     Json annotations = MissingStartAnnotations(desired.body, pod);
     if (annotations.empty()) return;

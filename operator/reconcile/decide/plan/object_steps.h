@@ -22,9 +22,9 @@ struct ObjectSteps {
 };
 
 // Returns the changes that turn `live` into `desired`, which must be in creation order. The Cluster owns the
-// objects for which BelongsToCluster() is true. Other objects are never changed.
-// If one of them has the name of a desired object, the step for that object is blocked. Only Pods, Services,
-// routes, ConfigMaps and PodDisruptionBudgets are pruned. `removal_reasons` explains for each node ID why the
+// objects for which BelongsToCluster() is true. Other objects are never changed. If one of them has the name
+// of a desired object, the step for that object is blocked. Only Pods, Services, routes, ConfigMaps,
+// NetworkPolicies and PodDisruptionBudgets are pruned. `removal_reasons` explains for each node ID why the
 // removal annotation of its claims changes.
 ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<DesiredObject>& desired,
                         const LiveObjects& live, const Nodes& nodes,

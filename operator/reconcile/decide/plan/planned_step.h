@@ -52,7 +52,8 @@ struct ApplyObject {
   bool exact = false;  // See DesiredObject::exact.
 };
 
-// The purpose for which a concern wants to delete an object. Each has a row in the table in safety.cc.
+// The reason why a planner wants to delete an object. It selects the safety rules that the deletion must
+// meet, which are a row of the table in safety.cc.
 enum class Intent : uint8_t {
   // These delete a Pod, and its node keeps its volumes. The first four count as restarts.
   kRestart,         // Restarts a node whose Pod is ready.
@@ -69,13 +70,16 @@ enum class Intent : uint8_t {
   // These delete claims and their Pod in one pass, because the evidence of a failure disappears with the Pod.
   kWipeDirectory,  // Replaces a failed volume that does not hold the metadata log.
   kWipe,           // Replaces all volumes after the failure of the first one or of their Node.
-  kDiscard,        // Lets the intact volume of a claim that a user has deleted disappear.
+  // Gives up the intact volume of a claim that a user has deleted.
+  kDiscard,
   // These do not depend on the state of Kafka.
   kDeleteClaim,  // The claim is unbound, or its Cluster has been deleted, or it is already being deleted.
-  kDelete,  // Stops a node at the user's request, replaces a Pod that cannot work, or deletes an object without data.
+  // Stops a node at the user's request, replaces a Pod that cannot work, or deletes an object without data.
+  kDelete,
 };
 
-// A deletion that a concern wants. It has no effect until GrantWishes() has turned it into a Deletion.
+// A planner's request to delete an object. It has no effect until GrantWishes() in safety.h has checked it
+// against the safety rules and has turned it into a Deletion.
 struct Wish {
   Intent intent = Intent::kRestart;
   NodeId node = kNoNode;  // The node of the Pod or claim, if it has one.
@@ -84,7 +88,8 @@ struct Wish {
   // The Pod that will replace the deleted one, or null. The step only validates it in a dry run, and a later
   // pass creates it. The old Pod stays if Kubernetes rejects the new one.
   std::shared_ptr<const k8s::Json> replacement;
-  // True if a dry run has already been wrong about this change, so that a copy of the Pod must really be created.
+  // True if a Pod with this change was refused although it had passed the dry run. The executor then tests
+  // `replacement` by really creating a copy of it.
   bool distrusts_dry_run = false;
   bool given_up = false;  // See JudgeScope::given_up.
 };
@@ -128,7 +133,9 @@ struct Obstacle {
   std::string text;  // A lower-case clause. Advice follows after a semicolon.
   // The reason of the Degraded condition. An obstacle without one ranks last, with the reason kReasonStepBlocked.
   std::optional<std::string_view> reason;
-  // True if a brief wait may last for more than a minute without being a fault. In the foreground, a timer must end it.
+  // True if a wait of the kind kBrief may last for more than a minute without being reported as a stall. Such
+  // a wait in a foreground step also suspends the detection of other stalls, so the planner must end it with
+  // a timer of its own.
   bool intended = false;
 };
 
@@ -162,7 +169,8 @@ struct PlannedStep {
     return {description.action, description.object, description.reason, obstacle ? obstacle->text : ""};
   }
 
-  // These return the action if it is of the given kind, and otherwise null. A granted wish is still a wish.
+  // These return the action if it is of the given kind, and otherwise null. wish() also returns the Wish
+  // inside a Deletion.
   const ApplyObject* apply() const { return std::get_if<ApplyObject>(&action); }
   const Deletion* deletion() const { return std::get_if<Deletion>(&action); }
   const Wish* wish() const {

@@ -50,7 +50,8 @@ double QuotaUsage(const Json& pod, const std::string& resource) {
   return std::max(running, peak) + Thousandths(pod, "spec.overhead", key);
 }
 
-// The Pods of nodes have neither a deadline nor an affinity to other namespaces.
+// Returns true if `pod` matches the `scope` of a ResourceQuota. The operator's Pods have neither an active
+// deadline nor an affinity to other namespaces, so they never match the scopes for those.
 bool IsInQuotaScope(const Json& pod, const std::string& scope, const Json& expression) {
   if (scope == "BestEffort" || scope == "NotBestEffort") {
     double all = 0;
@@ -145,7 +146,8 @@ std::string QuotaRoom::Reserve(const Json& old, const Json& next) {
             name, resource, QuotaAmountText(hard, resource), QuotaAmountText(needed, resource),
             QuotaAmountText(others, resource));
       }
-      // A Pod that shrinks frees nothing yet, because it may have to return with its previous revision.
+      // If the new Pod needs less than the old one, the difference is not offered to other Pods yet. The node
+      // may have to return to its previous revision, and would then need those resources again.
       taken += std::max(needed - freed, 0.0);
     }
   }

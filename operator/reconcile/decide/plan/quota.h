@@ -16,7 +16,8 @@ namespace dohle::reconcile {
 // by the running Pod `old`.
 k8s::Json PredictAdmittedPod(const k8s::Json& old, k8s::Json requested);
 
-// The room in the quotas for the Pods that restart together. The class is not thread-safe.
+// Tracks the unused part of a namespace's ResourceQuotas while several Pods restart in one reconcile pass.
+// The class is not thread-safe.
 class QuotaRoom {
  public:
   // `quotas` are the ResourceQuotas before the first of these Pods is deleted.
@@ -24,8 +25,9 @@ class QuotaRoom {
 
   bool has_quotas() const { return !quotas_.empty(); }
 
-  // Reserves the room by which the Pod `next` exceeds the Pod `old`, and returns "". If a quota would refuse `next`, it
-  // reserves nothing, and returns a clause with the cause and the remedy.
+  // Checks that the quotas admit the Pod `next` once the Pod `old` is deleted. If they do, the method
+  // reserves the resources that `next` needs beyond those of `old`, and returns "". Otherwise it reserves
+  // nothing, and returns a clause with the cause and the remedy.
   std::string Reserve(const k8s::Json& old, const k8s::Json& next);
 
  private:

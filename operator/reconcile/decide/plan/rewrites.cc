@@ -41,7 +41,9 @@ std::string SettingsAnnotationOf(const Json& pod) {
   return meta.ok() ? std::string(meta->Annotation(resources::kPodSettingsAnnotation)) : "";
 }
 
-// Only the fields that follow from the Pod's settings can be compared, because an earlier operator may have built it.
+// Describes how admission has changed the containers of a Pod, or returns nothing. It compares only the
+// names, images and resources, and looks for added containers. Other fields may differ just because an
+// earlier version of the operator built the Pod.
 std::optional<std::string> RewrittenContainers(const Json& requested, const Json& stored) {
   Json compared;
   std::set<std::string> known = {std::string(resources::kRackContainer)};
@@ -95,7 +97,8 @@ std::optional<std::string> RewrittenVolume(const Json& requested, const Json& st
 }
 
 void RewriteTracker::OnApplied(const ApplyObject& apply, const Json& stored) {
-  // The first update may repair a new object, because many policies apply only to creations.
+  // A rewritten creation is recorded only for a Pod. Many admission policies apply only to creations, so for
+  // any other object, one update is worth trying.
   if (apply.patches || (apply.creates && apply.key.resource != k8s::kPods)) return;
   std::map<std::string, Rewrite>& rewrites = apply.creates ? created_pods_ : updates_;
   const std::optional<std::string> difference = apply.creates

@@ -1,9 +1,12 @@
-// Handles the objects that mutating admission has stored with other values than the operator requested.
+// A mutating admission webhook can store an object with other values than the operator requested. This file
+// calls that a rewrite. If the operator treated a rewrite as drift, it would update or recreate the object
+// forever.
 //
-// The operator follows one rule: it never repeats a request because of the result of that request. A Pod records the
-// settings with which it was requested, and a claim records its class and size. The planners compare the spec with those
-// records, and the status names the differences. RewriteTracker enforces the rule where no record can, because the
-// request was an update or the record itself was rewritten.
+// The operator therefore never repeats a request just because the stored result differs. Each Pod has an
+// annotation with the settings that were requested, and each claim has annotations with the requested class
+// and size. The planners compare the spec with those annotations, and the status names the differences. The
+// annotations do not help if an update was rewritten, or if the webhook changed the annotations themselves.
+// RewriteTracker covers those two cases.
 //
 // The code performs no I/O.
 #pragma once
@@ -26,14 +29,17 @@ std::optional<std::string> RewrittenPodRecords(const k8s::Json& requested, const
 // Describes how the class or the size of a claim differs in `stored`, or returns nothing.
 std::optional<std::string> RewrittenVolume(const k8s::Json& requested, const k8s::Json& stored);
 
-// Use one tracker for each Cluster. A new one repeats each request once. The class is not thread-safe.
+// Remembers the requests that admission has rewritten. The state is only in memory, so each such request is
+// repeated once after the operator restarts. Use one tracker for each Cluster. The class is not thread-safe.
 class RewriteTracker {
  public:
   // Records that Kubernetes has responded to `apply` with the object `stored`.
   void OnApplied(const ApplyObject& apply, const k8s::Json& stored);
 
-  // Removes the updates from `plan` that would have the same result as the last time, and blocks such restarts. An
-  // update is still tried once a minute, because the policy may have changed. `now_ms` is a monotonic time.
+  // Removes an update from `plan` if the same update was rewritten last time, and the object has not changed
+  // since. The update is still tried once a minute, because the admission policy may have changed. Also
+  // blocks a restart that would request the same settings with which the running Pod was created and then
+  // rewritten. `now_ms` is a monotonic time.
   void Hold(const LiveObjects& live, int64_t now_ms, PlannedSteps* plan);
 
   // Returns the message for the condition DiffersFromSpec, or "" if all objects are as requested.

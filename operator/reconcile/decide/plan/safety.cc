@@ -22,51 +22,67 @@ constexpr char kMayHaveLostRecords[] =
     "the volumes may have records that the cluster has lost (run `kubectl dohle cluster losses`, and "
     "acknowledge the losses once you have saved their records)";
 
-// States what each partition with a replica on the node needs. An in-sync replica only counts if its broker serves,
-// because the disk of a fenced broker may be lost too.
+// The condition that each partition with a replica on the node must meet before the deletion is allowed. An
+// in-sync replica only counts if its broker is serving, because the disk of a fenced broker may be lost too.
 enum class ReplicaRule {
   kAnyReplicas,
-  kAllInSync,  // All replicas are in sync, and min.insync.replicas remain unless the node stops alone.
+  // All replicas are in sync. If other replicas of the partition stop in the same pass, min.insync.replicas
+  // of them must also remain.
+  kAllInSync,
   kWritable,  // min.insync.replicas other replicas are in sync, even if the partition already refuses writes.
-  // The same, or all other replicas on working disks are in sync if there are fewer. A failed disk could never be
-  // replaced otherwise, and two of them would wait for each other.
+  // Like kWritable, but if fewer than min.insync.replicas other replicas have working disks, it is enough
+  // that all of those are in sync. Otherwise the failed disk of such a partition could never be replaced, and
+  // two failed disks would wait for each other.
   kRefillable,
-  kOfflineRefillable,  // The same, but only for the replicas that the broker's remaining directories do not serve.
-  // The node has left the in-sync replicas, and one other is among them. It has stopped already, so waiting for more
-  // would only delay the copy that makes the partition writable again.
+  // Like kRefillable, but it skips the partitions that the broker still serves from its working log
+  // directories.
+  kOfflineRefillable,
+  // The node is no longer in the ISR, and at least one other replica is. This rule is for a node that has
+  // already stopped. Waiting for more in-sync replicas would only delay the new copy that makes the partition
+  // writable again.
   kOneOther,
   kNotLast,  // One other replica is in sync.
   kNoReplicas,
 };
 
-// States what the quorum needs if the node is a voter. Every rule counts a voter only if it has caught up within
-// kVoterLagLimitMs, and a fenced broker counts too.
+// The condition that the metadata quorum must meet if the node is a voter. Another voter counts towards a
+// majority only if it has caught up within kVoterLagLimitMs. Such a voter counts even if its broker is
+// fenced.
 enum class VoterRule {
   kAnyVote,
   kMajority,  // The other voters form a majority.
-  // The same, but a node that lags may always restart, because that may repair the quorum. A quorum of one or two voters
-  // could never restart either, so it only needs all other voters.
+  // Like kMajority, with two exceptions. A voter that lags may always restart, because that may repair the
+  // quorum. In a quorum of one or two voters, the others are never a majority, so it is enough that they have
+  // caught up.
   kIfPossible,
-  kHandOver,  // It needs kMajority, and no other broker could take over the vote first.
-  kLeft,      // In addition, the leader no longer lists the disk as an observer, which could become a voter.
+  // Like kMajority, but if another broker is available to become a voter, it must take over the vote first.
+  kHandOver,
+  // Like kHandOver, but the leader must also have stopped listing the node as a caught-up observer. The
+  // operator could otherwise add the disk as a voter just when it is deleted.
+  kLeft,
   kNoVote,
 };
 
-// States what happens to the node's data. Only a wish that gives up data may delete a node's claim, or a Pod that keeps a
-// deleted claim alive.
+// The condition that protects the node's data. An intent with kKeepsData may delete neither a node's claim
+// nor a Pod that keeps the volume of a deleted claim from being erased.
 enum class DataRule {
   kKeepsData,
   kUnneededData,  // The caller has found that no records depend on the volume.
-  // The volume has failed, so the broker cannot report what it holds. If it is the first one, the others go with it, and
-  // need kNoLastCopy and kFlushed unless they are lost too.
+  // The volume has failed, so the broker cannot report what it holds, and the volume is not checked. If it is
+  // the first volume, the node's other volumes are replaced with it. Those that are still intact must meet
+  // kNoLastCopy and kFlushed.
   kFailedData,
-  // The broker has withdrawn its report of a last copy (see resources::LastCopy), and all losses are acknowledged.
+  // The broker does not report that it may hold the last copy of records (see resources::LastCopy), and all
+  // losses of records are acknowledged.
   kNoLastCopy,
-  // In addition, the broker is not just stopping, and the other replicas have flushed the records that they share with it.
+  // Like kNoLastCopy, but the other replicas must also have flushed the records that they share with the
+  // broker. If the broker has just stopped, the controller must have fenced it first, because that triggers
+  // the flush.
   kFlushed,
 };
 
-// States how the Pod ends. Only the last value concerns claims.
+// States how the Pod is deleted, and whether that needs a restart permit from the active controller. kGone is
+// different: it applies to the deletion of a claim, and requires that the Pod has already ended.
 enum class PodRule {
   kGraceful,
   kPermit,
@@ -82,7 +98,9 @@ struct SafetyRule {
   VoterRule voters;
   DataRule data;
   PodRule pod;
-  const char* unobserved;  // Names what must be checked first. If it is null, the wish needs no topology.
+  // If the cluster could not be observed, the deletion waits, and this text names what the operator cannot
+  // check. If it is null, the deletion is allowed without a topology.
+  const char* unobserved;
 };
 
 const SafetyRule& SafetyRuleOf(Intent intent) {
@@ -265,8 +283,9 @@ AlterConfigs RestartPermit(NodeId node, const api::ClusterSpec& spec) {
   return permit;
 }
 
-// Returns an obstacle if `node` has stopped, and only its volumes may have flushed some records. The other replicas flush
-// when it is fenced. Its volumes must not be given up until they have confirmed that.
+// When a broker stops, its volumes may be the only ones on which some records have been flushed to disk. The
+// other replicas flush their logs when the controller fences the broker. Returns an obstacle until they have
+// confirmed that, because the volumes of `node` must not be given up earlier.
 std::optional<Obstacle> FlushObstacle(const Node& node, const Topology& topology) {
   const BrokerInfo* broker = FindBroker(topology, node.id);
   if (broker == nullptr || ReplicasOn(topology, node.id) == 0) return std::nullopt;
@@ -279,14 +298,16 @@ std::optional<Obstacle> FlushObstacle(const Node& node, const Topology& topology
                                      broker->unflushed_peers.begin()->value()));
 }
 
-// A broker that has stopped cannot report that it has the records of a later loss. `if_unknown` applies if the list of
-// losses could not be read.
+// Returns true if `node` is a broker and the cluster has an unacknowledged loss of records. The broker's
+// volumes may hold those records, and a broker that stopped before the loss cannot report that. `if_unknown`
+// is used if the list of losses could not be read.
 bool MayHaveLostRecords(const Node& node, const Topology& topology, bool if_unknown) {
   return !resources::IsDedicated(node.id.value()) && topology.has_losses.value_or(if_unknown);
 }
 
 std::optional<Obstacle> LastCopyObstacle(const Node& node, const Topology& topology, bool given_up) {
-  // A broker that the user has given up never runs again, so it cannot withdraw its report.
+  // The user has given up the volumes of a broker that is down, so the broker will never run on them again to
+  // withdraw its report of a last copy. The message therefore explains how to remove the report by hand.
   if (node.may_have_last_copy() && given_up) {
     return Obstacle::Brief(fmt::format("{}; to give them up, remove the annotation {} from its claims",
                                        kMayHaveLastCopy, resources::kLastCopyAnnotation));
@@ -377,7 +398,8 @@ std::optional<std::string> WhyClientsNeed(NodeId id, const Topology& topology,
 }
 
 bool MustStartAgain(const Node& node, const Topology& topology) {
-  // One failed request for the losses must not start the broker again.
+  // If the list of losses could not be read, assume that there are none. A single failed request must not
+  // start the broker again.
   return node.may_have_last_copy() || MayHaveLostRecords(node, topology, false) ||
          SafetyCheck{topology, node.id}.CheckPartitions(ReplicaRule::kNotLast, topology.partitions);
 }

@@ -1,5 +1,6 @@
-// Combines the steps of all concerns into the plan of a Cluster. This is the only code that decides the order
-// of the steps and resolves conflicts between concerns. The function is pure.
+// Combines the steps of all concerns into the plan of a Cluster. A concern is one area of planning, such as
+// healing or balancing. This is the only code that decides the order of the steps and resolves conflicts
+// between concerns. The function is pure.
 //
 // The order matters in two ways. The reconciler stops at the first step that fails, unless CanContinueAfter()
 // tolerates the failure. The status reports the first step that is blocked.

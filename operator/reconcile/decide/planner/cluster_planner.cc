@@ -93,7 +93,8 @@ NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeS
   const Nodes& nodes = observation.membership.nodes;
   NeededRestarts needed{objects.restarts};
   std::ranges::copy(PlanRemounts(volumes, nodes, objects), std::back_inserter(needed.pending));
-  // Any other restart may already spread the Pods.
+  // A Pod that shares its Kubernetes Node may be restarted to move it to a free Node. That is only done if no
+  // other restart is pending, because any restart may already spread the Pods.
   if (auto move = RestartForMove(observation.spreading, observation.pods, desired);
       move && needed.pending.empty())
     needed.pending.push_back(*std::move(move));
@@ -102,7 +103,8 @@ NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeS
     const Node& node = nodes[restart.wish.node.value()];
     return node.has_claim_deleted_under_pod() && node.pod.ready;
   });
-  // Clients wait for a restore, which may only continue with a corrected spec.
+  // During a restore, restarts do not wait for a maintenance window. Clients are waiting for the restore,
+  // which may be unable to continue until the nodes restart with a corrected spec.
   if (observation.restore.in_progress()) return needed;
   // A volume that grows only when it is remounted could be full before the window opens.
   const std::vector<PendingRestart> urgent = PlanRemounts(volumes, nodes, {});
@@ -111,8 +113,10 @@ NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeS
   return needed;
 }
 
-// The requested restart of a broker with an offline directory overrides the pause for a drain. It must still
-// wait for a change of the voters in `scaling`, because its safety was judged with the present voters.
+// Blocks the restarts that the user has requested while `scaling` adds or removes a voter. Restarts normally
+// pause during any change of the membership, but the requested restart of a broker with an offline log
+// directory is exempt. It must still wait for a change of the voters, because its safety was checked against
+// the present voters.
 void HoldRequestsWhileVotersChange(const PlannedSteps& scaling, PlannedSteps* requested) {
   const auto changes_voters = [](const PlannedStep& step) {
     return step.request<AddVoter>() != nullptr || step.request<RemoveVoter>() != nullptr;
@@ -291,7 +295,8 @@ ClusterPlanner::DesiredState ClusterPlanner::Render(const RenderInput& input, Pr
   if (WindowBlocker(cluster, input.windows.restarts).empty())
     HoldEvictionsForMove(observation.spreading, observation.pods, &decisions);
 
-  // A missing Pod may return with the template of an earlier spec, and its Service needs the ports of that template.
+  // A missing Pod may be recreated from an earlier spec (see rolling/proven_revision.h). The Services are
+  // built after that choice, because the Service of such a Pod needs the ports of the earlier spec.
   revision->RestorePods(&templates);
   services_.Add(cluster, membership, live, options, MonotonicMs(), &templates);
   desired.objects = RenderObjects(std::move(templates), membership.members, decisions);
@@ -379,7 +384,8 @@ HealPlan ClusterPlanner::PlanRepairs(const ClusterSnapshot& observed) {
                                     "the operator records that a volume is about to be replaced"));
   }
   for (PlannedStep& step : PlanVolumeIdentity(observation.membership)) {
-    // The cause must outrank the crash loop that results from it.
+    // A node that refuses its volume keeps crashing. Report the blocked step as a problem, so that the status
+    // names this cause instead of the crash loop.
     if (step.blocked()) plan.node_problems.push_back(ProblemOf(*step.obstacle));
     plan.steps.push_back(std::move(step));
   }

@@ -41,7 +41,9 @@ class ClusterPlanner {
     const resources::Options& options;
     const Expectations& expected;
     RollMonitor& rolls;
-    CopyPermits* copies = nullptr;  // It may be null if the copies of Topics need no permits.
+    // Makes a Topic wait for the replication throttle before it copies replicas. If this is null, Topics do
+    // not wait.
+    CopyPermits* copies = nullptr;
   };
   explicit ClusterPlanner(Dependencies dependencies) : dependencies_(dependencies) {}
 
@@ -76,8 +78,9 @@ class ClusterPlanner {
   // Adds the restarts, the repairs and the upgrade to `steps`, whose other concerns must already be planned.
   void PlanRestartsAndRepairs(const ClusterSnapshot& observed, std::vector<PendingRestart> pending,
                               const ProvenRevision& revision, ConcernSteps* steps, ClusterPlan* plan);
-  // Plans the moves, and lets the Topics copy their replicas once the throttle covers them. It must precede
-  // PlanRollingRestart(), because it uses the state of the rolling restart from the previous pass.
+  // Plans the reassignments of replicas. Topics that want to copy replicas get their permits here, once the
+  // replication throttle applies to them. Call this before PlanRollingRestart(), because it must see the
+  // state of the rolling restart from the previous pass.
   BalanceSteps PlanMoves(const ClusterSnapshot& observed, const api::MaintenanceStatus& windows);
   // Decides which of the `pending` restarts run now. `scaling` is the result of PlanScale().
   RestartSteps PlanRollingRestart(const ClusterObservation& observation, std::vector<PendingRestart> pending,
