@@ -120,7 +120,8 @@ class HealPlanner {
     plan_.node_problems.push_back({kReasonPodFailing, ProblemText(reason, obstacle)});
   }
 
-  // The failure of a zone's only broker looks like that of one Node, so it does not count.
+  // Returns true if the zone of `broker` has several brokers, and none of them is serving. A zone with only
+  // one broker does not count, because its failure cannot be told apart from that of a single Node.
   bool IsWholeZoneDown(const HealNode& broker) const {
     int brokers = 0;
     for (const HealNode& other : input_.brokers) {
@@ -133,7 +134,8 @@ class HealPlanner {
 
   // Adds what the user can do if the safety rules forbid a replacement.
   Obstacle WithAdvice(Obstacle refusal, const HealNode& broker, Intent intent, bool may_recover) const {
-    // If this is the only broker, none will ever answer.
+    // No broker answers, so the safety rules cannot be checked. That never changes if the failed broker is
+    // the only one, so the message explains the manual repair once the volume has had its time to recover.
     if (input_.topology == nullptr && !may_recover)
       refusal.text +=
           "; repair the disk, or start the other nodes. If neither is possible, delete the "
@@ -147,7 +149,9 @@ class HealPlanner {
           input_.cluster.meta.name.name, broker.id.value());
       return refusal;
     }
-    // A running broker does not use a failed directory again, whereas the kubelet restarts one that has exited.
+    // A broker that keeps running does not use a failed log directory again, so the user must restart it
+    // after repairing the disk. A broker that has exited needs no such advice, because the kubelet restarts
+    // it.
     const bool needs_restart =
         intent == Intent::kWipeDirectory || std::ranges::any_of(broker.claims, &Claim::failed);
     const std::string restart = needs_restart ? fmt::format(" and then run `kubectl dohle restart {} {}`",
@@ -180,8 +184,10 @@ class HealPlanner {
       return Obstacle::Intended(
           fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)", seconds));
     if (auto flush = Judge(intent, broker, input_.topology, {.failed = failed})) return flush;
-    // Kubernetes may erase the volume of a deleted claim as soon as its Pod ends, unless the claim has the finalizer or
-    // the volume is retained. A failed volume holds no served replica, so it only matters if it is the first one.
+    // The replicas on another broker cannot be relied on if one of its claims is deleted and unprotected.
+    // Unless that claim has the finalizer or its volume is retained, Kubernetes may erase the volume as soon
+    // as the Pod ends. A failed volume serves no replicas, so its claim matters only if it is the broker's
+    // first one.
     const auto is_unprotected = [](const Claim& claim) {
       return claim.deleting && !claim.has_finalizer && !claim.retained && (!claim.failed || claim.index == 0);
     };
@@ -189,12 +195,15 @@ class HealPlanner {
     for (const HealNode& other : input_.brokers) {
       if (other.id == broker.id) continue;
       if (std::ranges::any_of(other.claims, is_unprotected)) unprotected.push_back(other.id);
-      // A Pod that still uses its deleted claim may be unable to stop until this broker is repaired.
+      // Wait while another node's volumes are being replaced, but not if that node's Pod still uses its
+      // deleted claim. Such a Pod may be unable to stop until this broker is repaired, so the two would wait
+      // for each other.
       if (other.has_terminating_claim() && !other.has_claim_deleted_under_pod())
         return Obstacle::Brief(fmt::format("the disk of {} is being replaced", NodeName(other)));
       if (IsRestarting(other)) return Obstacle::Brief(NodeName(other) + " is being started");
-      // A serving broker is repaired last, even if its disk has failed first, because it may get no restart permit while
-      // the other node is down. It keeps its claim in the meantime, in case the disk recovers.
+      // If this broker still serves while another node is down with a failed disk, the other node is repaired
+      // first, even if its disk failed later. The controller may refuse to permit this broker's restart while
+      // the other node is down. This broker keeps its claim in the meantime, in case its disk recovers.
       const bool is_due_later = other.wanted && !other.serving && other.unusable_ms < seconds * 1000 &&
                                 !FindDiskFailure(other).claims.empty();
       if (is_due_later && broker.serving && !broker.has_terminating_claim())
@@ -236,10 +245,12 @@ class HealPlanner {
     }
   }
 
-  // Reports and returns true if a claim was replaced for the same cause last time.
+  // If one of the failed claims was already replaced for the same cause last time, reports that problem and
+  // returns true. The caller must then not replace the claim again.
   bool RefuseRepeatedWipe(const HealNode& broker, const DiskFailure& failure) {
     const auto repeated = std::ranges::find_if(failure.claims, [&](const Claim* claim) {
-      // An entry with the UID of the present claim announces a wipe that has not happened yet.
+      // A replacement is recorded before it happens. An entry with the UID of the present claim is therefore
+      // about the pending replacement, and not about an earlier one.
       const auto entry = input_.wipes.find(claim->name);
       return !claim->deleting && entry != input_.wipes.end() &&
              entry->second.starts_with(failure.cause + " ") &&

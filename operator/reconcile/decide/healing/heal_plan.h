@@ -1,9 +1,9 @@
 // Detects failures of a Cluster's nodes and plans their repair. The functions are pure and derive all
 // progress from the observed state. In this directory, "broker" includes dedicated controllers.
 //
-// The planner does not wait for the kubelet when the metadata quorum has better information. However, it
-// never assumes that a machine is dead just because its broker sends no heartbeats, since the process may
-// still be writing.
+// The planner acts as soon as the metadata quorum shows that a broker has failed, even if the kubelet has not
+// noticed that yet. However, it never assumes that a machine is dead just because its broker sends no
+// heartbeats, since the process may still be writing to its volume.
 //
 // The planner recognises these failures:
 // - A broker hangs if it has been fenced for kHungMs, although its container is running and was ready before, and
@@ -16,15 +16,19 @@
 // - A Pod is stuck if it is kStuckMs past its deletion deadline. It is force-deleted if its Node was deleted or is out
 //   of service.
 //
-// It only reports a broker that exited with kDamagedDataExitCode, a log directory that is full or write-protected, and a
-// claim that would be replaced for the same cause as last time.
+// The planner reports three other problems, but does not repair them. These are a broker that exited with
+// kDamagedDataExitCode, a log directory that is full or write-protected, and a claim that was already
+// replaced for the same cause last time.
 //
-// This planner decides when a claim is replaced, and volumes/replacement_stages.h returns the steps. The broker then starts with its old ID
-// on an empty volume and copies its replicas from the other brokers. If the first claim is replaced, all
-// others are replaced too, because a broker does not format a new metadata directory next to old log
-// directories. Healing first waits for spec.healing.replaceAfterSeconds, because the volume may come back. A
-// replacement that plan/safety.h forbids is only reported. The ConfigMap CLUSTER-healing records each replacement
-// before it happens. Its keys are the names of claims, and its values are "CAUSE UID" of the claim that was deleted.
+// This planner decides when a claim is replaced, and volumes/replacement_stages.h returns the steps. The
+// planner first waits for spec.healing.replaceAfterSeconds, because the volume may come back. If
+// plan/safety.h forbids the replacement, the failure is only reported. After a replacement, the broker starts
+// with its old ID on an empty volume, and copies its replicas from the other brokers. If the first claim is
+// replaced, all others are replaced too, because a broker does not format a new metadata directory next to
+// old log directories.
+//
+// Each replacement is recorded in the ConfigMap CLUSTER-healing before it happens. The key is the name of the
+// claim. The value has the form "CAUSE UID", with the UID of the deleted claim.
 //
 // The lost disks and Nodes of dedicated controllers are handled like those of brokers, except that only the
 // quorum limits the repair. A hung controller is left to its liveness probe.
@@ -82,8 +86,10 @@ struct NodeProblem {
 struct HealPlan {
   PlannedSteps steps;                      // Ordered by broker, with the serving brokers last.
   std::vector<NodeProblem> node_problems;  // In the same order.
-  RecordData wipes;                        // A replacement waits until the ConfigMap has this data.
-  NodeId restarted = kNoNode;              // The hung broker that `steps` restart now.
+  // The desired data of the ConfigMap that records the replaced claims. No claim is replaced until the
+  // ConfigMap has this data.
+  RecordData wipes;
+  NodeId restarted = kNoNode;  // The hung broker that `steps` restart now.
 };
 
 // Returns the repair steps and the conditions to report. Durations in the messages are rounded down to a few

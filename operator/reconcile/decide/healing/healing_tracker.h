@@ -22,8 +22,9 @@ class HealingTracker {
   static constexpr int64_t kMaxBackOffMs = 30 * 60'000;
   // The back-off is reset when a broker has needed no restart for this long.
   static constexpr int64_t kBackOffResetMs = 60 * 60'000;
-  // A bad sector lets a broker start, and stops it again later. If the same claims fail again within this time
-  // after such an exit, their timer therefore continues.
+  // A broker with a bad sector can start normally, and exit only when it reads that sector again. If the same
+  // claims fail again within this time after such an exit, HealNode::unusable_ms keeps counting from the
+  // first failure instead of starting at zero.
   static constexpr int64_t kRelapseMs = 24 * 60 * 60'000;
 
   // Records an observation and sets unusable_ms, fenced_ms, hang_restarts and back_off_ms for all brokers in

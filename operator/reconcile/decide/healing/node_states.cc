@@ -88,7 +88,8 @@ bool IsOnlyOn(const Json& volume, std::string_view node) {
 void RecordHosts(const Nodes& nodes, NodeDecisions* decisions) {
   for (const Claim* claim : nodes.AllClaims()) {
     if (!claim->bound || claim->provisioned_for_host) continue;
-    // A claim that was restored from a backup has the annotation of its previous volume, so the Pod knows better.
+    // Prefer the Node of a scheduled Pod to the existing annotation. If the claim was restored from a backup,
+    // its annotation still names the Node of the previous volume.
     const std::string& scheduled = nodes[claim->node].pod.node;
     const std::string& host = scheduled.empty() ? claim->host : scheduled;
     if (!host.empty()) decisions->claims[claim->name].Annotate(kHostAnnotation, host);

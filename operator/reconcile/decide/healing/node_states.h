@@ -34,8 +34,10 @@ NodeState ReadNodeState(const StatusOr<k8s::Json>& node);
 // Returns true if the node affinity of the PersistentVolume `volume` allows only `node`.
 bool IsOnlyOn(const k8s::Json& volume, std::string_view node);
 
-// Adds kHostAnnotation to the claims for which Kubernetes records no Node, such as those of static or reattached
-// volumes. The node affinity of a volume cannot replace it, because a label need not equal the Node's name.
+// Kubernetes does not record the Node of a claim that was bound to an existing volume, such as a static or
+// reattached one. This function records the Node of the claim's Pod in kHostAnnotation instead. The Node
+// cannot be derived from the volume's node affinity, because that refers to a label, whose value need not be
+// the Node's name.
 void RecordHosts(const Nodes& nodes, NodeDecisions* decisions);
 
 // Fetches the Nodes of the Pods that are kStuckMs past their deletion deadline, have not been ready for that

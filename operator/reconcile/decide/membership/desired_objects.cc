@@ -43,7 +43,9 @@ void KeepConfigsInUse(const ClusterResource& cluster, const Nodes& nodes, const 
   }
 }
 
-// Only a digest reveals that an annotation was removed. An account that never had any needs no update.
+// The check for drift ignores extra annotations, so it would not notice that the user has removed one from
+// the spec of a ServiceAccount. This adds a digest of the desired state, which changes in that case. An
+// account that has no annotations and needs none gets no digest, to avoid a needless update.
 void TrackAccountAnnotations(const LiveObjects& live, std::vector<resources::DesiredObject>* desired) {
   for (resources::DesiredObject& object : *desired) {
     if (object.resource != k8s::kServiceAccounts) continue;

@@ -19,8 +19,9 @@
 
 namespace dohle::reconcile {
 
-// Returns the number of brokers that the default replication factor and min.insync.replicas follow. Leaving brokers
-// count, so the defaults fall only after a scale-in. A broker that replaces another one does not raise them.
+// The defaults of the replication factor and of min.insync.replicas depend on the number of brokers. Returns
+// the number to use for them. Brokers that are being removed still count, so the defaults fall only when a
+// scale-in has finished. A broker that was added to replace another one does not raise the defaults.
 int32_t BrokersForDefaults(const ClusterResource& cluster, const Membership& membership);
 
 // Returns the templates of the objects that the Cluster should have, in the order in which they must be created.
@@ -30,8 +31,8 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
                                                      const resources::Options& options,
                                                      resources::ObjectCache* cache = nullptr);
 
-// Tightens the PodDisruptionBudgets in `desired`, so that a Node drain cannot make a failure worse. Call it only
-// once for the same `desired`.
+// Records in `decisions` which evictions the PodDisruptionBudgets must forbid, so that a Node drain cannot
+// make a failure worse.
 //
 // `topology` is null if the cluster has no quorum or cannot be observed. No broker or controller can be evicted
 // then, even if it is not ready, unless the Cluster is hibernated or has never had a quorum.

@@ -81,17 +81,19 @@ struct ZoneScope {
   }
 };
 
-// Returns true if `node` is a broker in a zone that the spec does not list, and its claims record no removal. The operator
-// drains all brokers of the unlisted zones once it accepts a list, so such a broker shows that it has not done so. A
-// draining broker alone shows nothing, because a scale-in or dohle.dev/remove-brokers may have chosen it.
+// Returns true if `node` is a broker in a zone that spec.rack.zones does not list, and its claims record no
+// removal. Such a broker proves that the operator has not accepted the current list of zones, because the
+// operator drains all brokers in unlisted zones once it accepts a list. A single draining broker does not
+// prove the opposite, because a scale-in or dohle.dev/remove-brokers may have chosen it.
 bool KeepsUnlistedZone(const api::ClusterSpec& spec, const Node& node) {
   return node.recorded && node.recorded->removal == Removal::kNone &&
          !resources::IsDedicated(node.recorded->id) && !node.zone.empty() &&
          std::ranges::count(spec.zones, node.zone) == 0;
 }
 
-// Returns the zones of the spec. If a partition would lose a zone without the unlisted ones, it also returns those, and
-// explains that in `membership`.
+// Returns the zones over which the brokers are spread, which are normally those in the spec. If the user has
+// removed zones from the list, and a partition uses more zones than would be left, the change is refused. The
+// result then includes the removed zones, and `membership->zone_refusal` explains why.
 std::vector<std::string> ZonesInForce(const api::ClusterSpec& spec, const Topology* topology,
                                       Membership* membership) {
   std::vector<std::string> zones = spec.zones;
@@ -108,7 +110,8 @@ std::vector<std::string> ZonesInForce(const api::ClusterSpec& spec, const Topolo
     replacing = replacing && node.recorded && node.recorded->removal == Removal::kDraining;
     if (std::ranges::count(unlisted, node.zone) == 0) unlisted.push_back(node.zone);
   }
-  // Once the drains have been accepted, a partition can use both an old zone and the one that replaces it.
+  // If the drains of the unlisted zones have already begun, skip the check below. While its replicas move, a
+  // partition can use both an old zone and the new one, and would seem to need too many zones.
   if (unlisted.empty() || replacing) return zones;
   for (const PartitionInfo& partition : topology->partitions) {
     std::set<std::string_view> used;
@@ -127,7 +130,8 @@ std::vector<std::string> ZonesInForce(const api::ClusterSpec& spec, const Topolo
   return zones;
 }
 
-// After the deletion of their claims, only the retained volumes record the IDs of the brokers.
+// Adds the brokers whose claims have been deleted, but whose volumes are retained. Only those volumes still
+// record the IDs of such brokers.
 void AddRetainedBrokers(const ClusterResource& cluster, const StorageState& storage, Members* recorded) {
   auto staying = std::ranges::count_if(
       *recorded, [](const auto& entry) { return entry.second.removal != Removal::kDone; });
@@ -170,8 +174,9 @@ void AddMissingMembers(const ClusterResource& cluster, const Members& recorded, 
       if (broker.id.value() < api::kMaxBrokers && ReplicasOn(*topology, broker.id) > 0)
         add(broker.id.value(), false);
     }
-    // After removals, the IDs have gaps, so the broker whose volumes are replaced can have a higher ID. It only fills a
-    // vacancy, because an outdated topology can still show a broker that has been removed.
+    // Earlier removals leave gaps in the IDs, so a broker whose volumes are being replaced can have an ID of
+    // spec.brokers or above. Such a broker is added only while the Cluster has too few members, because an
+    // outdated topology can still show a broker that has been removed.
     for (const BrokerInfo& broker : topology->brokers) {
       const int32_t id = broker.id.value();
       if (broker.fenced && id < api::kMaxBrokers && !recorded.contains(id) &&
@@ -204,7 +209,8 @@ std::vector<int32_t> SurplusBrokers(const ClusterResource& cluster, const Member
   return choice.leaving;
 }
 
-// Finds the zones that are down and the brokers that have yet to join, and lets the drains wait for both.
+// Finds the zones that are down, and the new brokers that have not started in their zones yet. If there are
+// any, and a leaving broker still has replicas, sets `membership->drain_blocker` to make the drain wait.
 void AwaitZones(const api::ClusterSpec& spec, const Topology& topology, Membership* membership) {
   std::set<std::string> serving, fenced;
   std::string blocker;
@@ -226,14 +232,16 @@ void AwaitZones(const api::ClusterSpec& spec, const Topology& topology, Membersh
   const auto has_replicas = [&](int32_t id) { return ReplicasOn(topology, NodeId(id)) > 0; };
   if (blocker.empty() || std::ranges::none_of(membership->leaving, has_replicas)) return;
   membership->drain_blocker = std::move(blocker);
-  // A cordon would keep new topics from using a broker that may have to stay for a long time.
+  // Do not start the removal of a broker whose drain has to wait. The broker would be cordoned, and new
+  // topics could not use it, although it may have to stay for a long time.
   std::erase_if(membership->leaving, [&](int32_t id) {
     return membership->Find(id)->removal == Removal::kNone && has_replicas(id);
   });
 }
 
-// While the list of zones is refused, the last broker for which KeepsUnlistedZone() holds must not start to drain. The
-// next pass would otherwise take the list for accepted.
+// The operator does not store that it has refused a new spec.rack.zones. Each pass infers that from a broker
+// in an unlisted zone that is not being removed (see KeepsUnlistedZone()). This function keeps the last such
+// broker from starting to drain, because the next pass would then treat the list as accepted.
 void PreserveZoneRefusal(const api::ClusterSpec& spec, Membership* membership) {
   if (membership->zone_refusal.empty()) return;
   const auto keeps_zone = [&](int32_t id) { return KeepsUnlistedZone(spec, membership->nodes[id]); };
@@ -266,8 +274,10 @@ std::string ScaleInRefusal(const api::ClusterSpec& spec, const std::vector<int32
       CountText(left, "broker"), current_brokers);
 }
 
-// Returns true if a broker that is being stopped may stay so. Only the broker reports its cordon, and it can fall silent
-// before the topology shows that it is fenced.
+// Returns true if the removal of a broker that is already stopping may continue. The check normally requires
+// that the broker is cordoned or fenced. Only the broker itself reports its cordon, however, and it can stop
+// responding before the topology shows it as fenced. For such a broker, it is enough that it has neither
+// replicas nor a vote.
 bool StaysRemovable(const Topology& topology, NodeId id) {
   const BrokerInfo* broker = FindBroker(topology, id);
   if (broker == nullptr || !broker->silent) return IsRemovable(topology, id);
@@ -278,7 +288,9 @@ bool StaysRemovable(const Topology& topology, NodeId id) {
 Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool leaves, const PodState& pod,
                     const Topology* topology) {
   const NodeId id(member.id);
-  // A broker that has failed cannot withdraw its report of a last copy, so it is removed and its claims are kept.
+  // If the claims will be deleted, a broker that may hold the last copy of records keeps running until it
+  // withdraws that report. A broker that has failed can never do so. It is therefore removed anyway, and its
+  // claims are kept.
   const bool restarts =
       member.removal == Removal::kDraining && pod.problem_reason.empty() && !pod.kubelet_silent;
   const bool deletes_claims = cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete;
@@ -296,7 +308,9 @@ Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool l
       // first.
       if (!leaves || needed || (topology != nullptr && !StaysRemovable(*topology, id)))
         return Removal::kDraining;
-      // MustKeepClaims() decides only once, so it must not be misled by a single failed request.
+      // When the removal completes, MustKeepClaims() makes the final decision about the claims. Wait until
+      // the topology and the list of losses are known, so that one failed request does not keep the claims
+      // forever.
       if (topology == nullptr || (deletes_claims && !topology->has_losses.has_value()))
         return Removal::kStopping;
       return !pod.exists() && FindBroker(*topology, id) == nullptr ? Removal::kDone : Removal::kStopping;
@@ -306,8 +320,10 @@ Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool l
   return member.removal;
 }
 
-// The last report of a removed broker may have missed a last copy, because a directory was offline or the records were
-// lost later. That doubt keeps its claims, but does not delay its removal.
+// Returns true if the claims of a removed broker must be kept although spec.storage.scaleDownPolicy is
+// Delete. That is the case while a partition has no leader or a loss is unacknowledged, or if either is
+// unknown. The broker may then hold the last copy of records without having reported it, because a log
+// directory was offline or the other copies were lost later. The removal of the broker itself is not delayed.
 bool MustKeepClaims(const ClusterResource& cluster, const Topology* topology) {
   if (cluster.spec.storage.scale_down_policy != api::DeletionPolicy::kDelete) return false;
   return topology == nullptr || CountLeaderless(*topology) > 0 || topology->has_losses.value_or(true);
@@ -329,7 +345,8 @@ Quorum NewClusterQuorum(const ClusterResource& cluster) {
   Quorum quorum = dedicated > 0
                       ? resources::NewQuorum(cluster.meta.uid, dedicated, api::kFirstControllerId)
                       : resources::NewQuorum(cluster.meta.uid, std::min(cluster.spec.brokers, combined));
-  // A Cluster that has served and has no claims has lost them, so none of its nodes may found a quorum.
+  // If the status has a cluster id although no claim records a quorum, the Cluster has run before and has
+  // lost its claims. The quorum then counts as formed, so that no node bootstraps a new, empty one.
   quorum.formed = Uuid::Parse(cluster.status.cluster_id).has_value();
   if (quorum.formed) quorum.cluster_id = cluster.status.cluster_id;
   return quorum;
@@ -420,7 +437,9 @@ void AddControllers(const ClusterResource& cluster, const Topology* topology, co
   for (const int32_t id : quorum.initial_voters) {
     if (!quorum.formed && resources::IsDedicated(id)) want(id);
   }
-  // A controller keeps its ID, so it changes its zone by a replacement of its volume. The only one cannot do that.
+  // A dedicated controller in the wrong zone keeps its ID, and moves by getting a new volume in another zone.
+  // That is impossible if there is only one controller, because its volume holds the only copy of the
+  // metadata.
   const NodeZones placed = scope.Place(controllers, &membership->nodes);
   const std::optional<int32_t> misplaced = MisplacedNode(scope.zones, placed);
   if (misplaced && topology != nullptr && membership->wanted_controllers > 1)
@@ -496,7 +515,8 @@ int32_t WantedVoters(const ClusterResource& cluster, const Membership& membershi
   if (membership.wanted_controllers > 0)
     return membership.wanted_controllers - (membership.controller_replacement.node ? 1 : 0);
   auto brokers = static_cast<int32_t>(membership.brokers().size() - membership.leaving.size());
-  // A replacement that waits for a drain does not make the cluster larger.
+  // When a broker moves to another zone, its successor is added before the old broker is drained. While that
+  // drain waits, both are members, but the extra broker must not raise the number of voters.
   if (!membership.drain_blocker.empty() && !cluster.spec.zones.empty()) brokers = cluster.spec.brokers;
   return std::min(
       brokers, cluster.spec.controllers.combined_replicas().value_or(resources::DefaultVoterCount(brokers)));

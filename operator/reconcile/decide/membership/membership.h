@@ -52,9 +52,10 @@ struct Membership {
   std::vector<resources::Member> members;
   // The brokers that are being removed. It lists no controllers, but IsLeaving() covers both roles.
   std::vector<int32_t> leaving;
-  // The new brokers that have a zone in which no Node accepts them. The other brokers do not wait for them.
+  // The new brokers whose Pods cannot be scheduled in their zones. The other brokers do not wait for them.
   std::vector<int32_t> unschedulable;
-  // The zones in which no broker that stays is serving, although at least one is registered.
+  // The zones that have at least one registered broker, but none that is serving. Brokers that are being
+  // removed do not count.
   std::vector<std::string> down_zones;
   // Explains why no broker may be drained yet, or is "". `leaving` then omits the brokers whose drain has not started.
   std::string drain_blocker;

@@ -85,7 +85,9 @@ class ScalePlanner {
 
   bool IsStoppedByUser(NodeId id) const { return std::ranges::count(membership_.stopped, id.value()) > 0; }
 
-  // A node that the user has stopped looks caught up until some time after its stop, but no majority may depend on it.
+  // Returns the next change of the voters, treating the nodes that the user has stopped as lagging. The
+  // leader still reports such a node as caught up for a while, but a change must not rely on it for a
+  // majority.
   VoterChange NextChangeWithoutStoppedNodes() const {
     QuorumInfo quorum = topology_.quorum;
     for (std::vector<QuorumVoter>* nodes : {&quorum.voters, &quorum.observers}) {
@@ -94,7 +96,9 @@ class ScalePlanner {
       }
     }
     VoterChange change = NextVoterChange(quorum, Candidates(), WantedVoters(cluster_, membership_));
-    // Any other change may be what gives the quorum a majority without the leader.
+    // If the user has asked to stop the quorum leader, no running voter is removed until the leader has
+    // stopped. Other changes go ahead, because the quorum may need them to have a majority without the
+    // leader.
     const auto voter = std::ranges::find(quorum.voters, change.id, &QuorumVoter::id);
     const bool removes_running_voter = change.kind == VoterChange::Kind::kRemove && CaughtUp(*voter);
     if (removes_running_voter && IsStoppedByUser(quorum.leader)) {
@@ -350,13 +354,15 @@ PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership
 
 std::string ScalingRestartBlocker(const Membership& membership, const Topology* topology,
                                   const PlannedSteps& scale_steps, bool restoring) {
-  // A drain must not block a restart that it needs. The repair that makes a last copy redundant may need one. No replica
-  // moves before the end of a restore, which may need one for a corrected spec.
+  // A drain must not block a restart that the drain itself needs. If the broker may hold the last copy of
+  // records, the repair of the other replicas may need a restart. During a restore, no replica moves, and the
+  // restore may need a restart with a corrected spec.
   const auto drains = [&](int32_t id) {
     return !restoring && !WaitsForLastCopy(membership, id, topology) &&
            !AwaitsRestartOfSuccessor(membership, id, topology);
   };
-  // A drain that waits for another broker may also wait for that broker's restart.
+  // If `drain_blocker` is set, the drain is waiting for another broker to start. That broker may need a
+  // restart, so restarts are not blocked.
   if (membership.drain_blocker.empty() && std::ranges::any_of(membership.leaving, drains))
     return fmt::format("the removal of broker {} must finish first", fmt::join(membership.leaving, ", "));
   if (membership.broker_replacement.node && drains(*membership.broker_replacement.node))

@@ -39,10 +39,13 @@ std::map<int32_t, std::string> RemovalReasons(const Membership& membership);
 PlannedSteps RefusedScaling(const ClusterResource& cluster, const Membership& membership);
 PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership& membership);
 
-// Returns why no ready node may restart because of a membership change, or "" if none is in progress.
-// A broker that only has to verify its tiered copies blocks no restart. Neither does a drained voter
-// whose successors lack the controller role, nor any drain while the cluster is `restoring` its backup.
-// `scale_steps` must contain the result of PlanScale().
+// Restarts of ready nodes normally wait while the membership changes. Returns the reason for that wait, or ""
+// if they need not wait. `scale_steps` must contain the result of PlanScale(). In these cases, a drain does
+// not block restarts, because it may depend on one:
+// - The broker is drained, and only waits because it may hold the last copy of records.
+// - The broker is drained but is still a voter, and a possible successor must first restart with the
+//   controller role.
+// - The cluster is `restoring` its backup.
 std::string ScalingRestartBlocker(const Membership& membership, const Topology* topology,
                                   const PlannedSteps& scale_steps, bool restoring = false);
 

@@ -43,9 +43,6 @@ bool ReadNode(const StatusOr<Json>& node, const std::string& label, RackFinding&
   return true;
 }
 
-// Forces a restart by changing the desired revision. The next Pod gets its rack at startup and lacks this
-// marker.
-
 }  // namespace
 
 env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const ClusterResource> cluster,
@@ -63,7 +60,8 @@ env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const Clu
     RackFinding finding;
     finding.pod_uid = pod.uid;
     finding.node = pod.node;
-    // A new label restarts the brokers, but not the controllers.
+    // A change of spec.rack.topologyKey restarts the brokers, but not the controllers. The zone that a
+    // controller's Pod records may therefore refer to the previous label, and is then read again.
     if (broker || pod.zone_label == label) finding.rack = pod.zone;
     if (!broker) finding.label = label;
     finding.started_without_rack = broker && pod.rack && pod.rack->empty();

@@ -29,10 +29,12 @@ struct RackFinding {
 };
 using RackFindings = std::map<std::string, RackFinding>;  // Keyed by Pod name.
 
-// Returns the racks of the scheduled Pods. A Pod that waits for its rack uses the label with which it was created.
-// The others use the label in the spec, and are omitted if there is none. The function reads a Node
-// only for a Pod that has no rack yet and is not pinned to a zone. A new Pod is omitted if its Node cannot be read at
-// the moment. `client` must outlive the returned task.
+// Returns the racks of the scheduled Pods. A rack is the value of a label of the Pod's Node. For a Pod that
+// is still waiting for its rack, the function reads the label that was configured when the Pod was created.
+// For the other Pods, it uses spec.rack.topologyKey, and omits them if that is unset.
+//
+// A Node is read only for a Pod that has no rack yet and is not pinned to a zone. A new Pod is omitted if its
+// Node cannot be read at the moment. `client` must outlive the returned task.
 env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const ClusterResource> cluster,
                                   LiveObjects live);
 

@@ -1,5 +1,6 @@
-// Chooses the nodes that stay stopped at the user's request, because they are fenced or the Cluster is
-// hibernated. In both functions, `members` lists all nodes, sorted by ID. The functions are pure.
+// Chooses the nodes that stay stopped at the user's request, because the annotation dohle.dev/stop lists them
+// or the Cluster is hibernated. In both functions, `members` lists all nodes, sorted by ID. The functions are
+// pure.
 #pragma once
 
 #include <cstdint>

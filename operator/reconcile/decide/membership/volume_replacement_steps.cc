@@ -32,7 +32,9 @@ std::optional<std::string> HoldReason(const ClusterResource& cluster, Role role,
 // stays does not wait, because it needs no drain of its own, and their drain may need it as a destination.
 bool WaitsForLeavingBrokers(const Membership& membership, const VolumeReplacement& replacement) {
   if (resources::IsDedicated(replacement.node) || membership.leaving.empty()) return false;
-  // A further removal state on the claims could make a refused list of zones look accepted.
+  // A broker that is down also waits while a new spec.rack.zones is refused. Its replacement would write a
+  // removal state to its claims, and the next pass could then treat the list of zones as accepted (see
+  // KeepsUnlistedZone() in membership.cc).
   return !replacement.down || membership.IsLeaving(replacement.node) || !membership.zone_refusal.empty();
 }
 
@@ -56,8 +58,9 @@ VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, co
     replacement.in_progress =
         role == Role::kBroker ? member.removal == Removal::kDraining || member.removal == Removal::kStopping
                               : membership.wanted_controllers > 1 && topology != nullptr && !node.votes;
-    // A controller in a zone that the user has given up may never catch up. Its vote is only removed if the other
-    // voters keep a majority.
+    // A replacement normally starts only when all controllers have caught up. A controller in a zone that the
+    // user has removed from the spec may never do so, so its replacement counts as already started. That is
+    // safe, because its vote is removed only if the other voters keep a majority.
     if (!node.next_zone.empty() && topology != nullptr &&
         std::ranges::count(cluster.spec.zones, node.zone) == 0) {
       const QuorumVoter* voter = FindVoter(*topology, node.id);

@@ -29,8 +29,9 @@ int32_t NextToLeave(const std::vector<std::string>& zones, const NodeZones& node
   return std::get<3>(best);
 }
 
-// Adds a broker to `staying` and to `choice`. Returns false if no free ID suits a smallest zone. With `any_id`, the
-// lowest free ID always does.
+// Adds a new broker to `staying` and to `choice`. It gets the lowest free ID that can go to one of the zones
+// with the fewest brokers. Returns false if there is no such ID. If `any_id` is true, the broker gets the
+// lowest free ID, whatever its zone is.
 bool AddBrokerToZone(const BrokerChoiceInput& input, bool any_id, NodeZones* staying, BrokerChoice* choice) {
   const std::string smallest = input.zones.empty() ? "" : SmallestZone(input.zones, *staying);
   for (int32_t id = 0; id < api::kMaxBrokers; ++id) {

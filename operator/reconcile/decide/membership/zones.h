@@ -3,8 +3,8 @@
 //
 // If the Cluster lists its zones, the goal is that the numbers of nodes of each role in any two zones differ
 // by at most one. A volume cannot leave its zone, so a broker in the wrong zone is replaced by a new broker.
-// The operator need not store the chosen changes, because the functions choose the remaining ones again after
-// some of them have been carried out.
+// The operator does not store which brokers it has chosen to add or remove. After some of those changes have
+// been carried out, the functions choose the same remaining ones again.
 //
 // If the Cluster lists no zones, the Kubernetes scheduler places the pods. The zones of the brokers then only
 // decide which brokers a scale-in removes.

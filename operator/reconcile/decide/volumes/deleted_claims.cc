@@ -72,8 +72,10 @@ bool RunsOnAllVolumes(const StorageInput& input, int32_t id) {
   return broker != nullptr && !broker->log_dirs.empty() && broker->failed_directories.empty();
 }
 
-// The kubelet mounts no claim that is being deleted, so such a Pod never starts again after its Node has rebooted.
-// The replacement of its volumes can wait forever too, because the partitions may be waiting for this very node.
+// Returns true if the Pod of `node`, which uses a deleted claim, must be deleted so that the retained volume
+// can be attached to a new claim. That is needed if the container has stopped, for example after a reboot of
+// its Node, because the kubelet does not mount a claim that is being deleted. The ordinary replacement of the
+// volumes could wait forever, because the partitions may need this node to come back first.
 bool NeedsReattachment(const StorageInput& input, const Node& node) {
   return !node.pod.container_running && !node.pod.deleting && !node.serving && !HasEndangeredClaim(node) &&
          !HasBrokenVolume(input, node.id.value()) && !IsDispensable(input, node.id.value());
@@ -106,9 +108,10 @@ PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const Claim& 
 std::optional<PlannedStep> RetainVolume(const StorageInput& input, const Claim& claim) {
   const auto volume = input.storage.endangered.find(claim.uid);
   if (volume == input.storage.endangered.end() || volume->second.meta.deleting()) return std::nullopt;
-  // A broken volume that healing has given up gets no label, so it is kept but not reattached. The annotation without
-  // the label records that decision, because the evidence disappears with the Pod. The decision holds until the node
-  // runs on the volume again.
+  // If healing has deleted the claim of a broken volume, the volume is retained but must not be reattached.
+  // It therefore gets kPreviousPolicyAnnotation, but not kRetainedForLabel. Later passes recognise that
+  // combination, which they need because the evidence of the failure disappears with the Pod. The volume gets
+  // the label only if the node runs on it again.
   const int32_t id = claim.node;
   const std::string policy = PolicyOf(volume->second);
   const std::string previous_policy(volume->second.meta.Annotation(kPreviousPolicyAnnotation));
@@ -116,8 +119,9 @@ std::optional<PlannedStep> RetainVolume(const StorageInput& input, const Claim& 
   if (was_broken && !RunsOnAllVolumes(input, id)) return std::nullopt;
   const bool broken = HasBrokenVolume(input, id);
   if (broken && IsDispensable(input, id)) return std::nullopt;
-  // Only the operator's own deletion removes the finalizer first. Any other deletion may concern a last
-  // copy, and the disk may recover unobserved.
+  // The operator removes the finalizer before it deletes a claim, so a claim that still has it was deleted by
+  // someone else. That volume may be reattached even if it is broken, because it may hold the last copy of
+  // records, and the disk may recover without the operator noticing.
   const bool given_up = broken && !claim.has_finalizer;
   const Json owner = given_up ? Json() : Json(RetainedVolumeOwner(input.cluster, input.nodes));
   Json patch = PolicyPatch("Retain", owner, was_broken ? previous_policy : policy);
@@ -126,7 +130,9 @@ std::optional<PlannedStep> RetainVolume(const StorageInput& input, const Claim& 
                      fmt::format("claim {} was deleted while it is in use", claim.name));
 }
 
-// The record of a broker's possible last copy ends with its claims, so their volume must stay retained afterwards.
+// Only the claims of a broker record that it may hold the last copy of records, so that knowledge is lost
+// when they are gone. For such a broker, this returns a step that changes the volume's remembered reclaim
+// policy from Delete to Retain, so that the operator never restores Delete.
 std::optional<PlannedStep> RetainLastCopy(const StorageInput& input, const Claim& claim) {
   const OwnedObject* volume = RetainedVolumeOf(input.storage, claim);
   if (!input.nodes[claim.node].may_have_last_copy() || volume == nullptr ||
@@ -164,7 +170,8 @@ PlannedStep FinishDeletion(const StorageInput& input, const Claim& claim) {
     return BlockedStep({"KeepClaim", ObjectText(ClaimKey(claim)), "the volume may hold a last copy"},
                        std::move(obstacle));
   };
-  // A dispensable volume is not reattached, so the release of its claim gives it up even if it is retained.
+  // If the other nodes have all of the data, the volume will not be reattached, even if it is retained.
+  // Releasing the claim then gives up the volume, so the safety rules for discarding data must allow it.
   const bool dispensable = IsDispensable(input, claim.node);
   if (auto obstacle =
           dispensable ? Judge(Intent::kDiscard, input.nodes[claim.node], input.topology) : std::nullopt)
@@ -205,7 +212,8 @@ void ChooseVolume(const StorageInput& input, const WantedClaim& wanted, ClaimDec
   claim->bytes = api::ParseQuantity(FindString(*latest->body, "spec.capacity.storage"));
 }
 
-// Passes the Node of a retained volume on to its new claim. If that Node is lost, no Pod will ever reveal it again.
+// Copies kHostAnnotation from a retained volume to the new claim that is bound to it. The operator normally
+// learns the Node from the scheduled Pod, but if that Node is lost, the Pod is never scheduled.
 void InheritHost(const StorageState& storage, const Claim& claim, ClaimDecisions* decisions) {
   const OwnedObject* volume = RetainedVolumeOf(storage, claim);
   if (volume == nullptr || claim.provisioned_for_host) return;
@@ -237,8 +245,9 @@ void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedS
                     fmt::format("the volume holds the data of the deleted claim {}", claim->name)));
     return;
   }
-  // The new claim protects a reattached volume. If that volume kept its label after a failure, it would return again
-  // when healing replaces the claim.
+  // A reattached volume no longer needs to be retained, because the finalizer of its new claim protects it.
+  // The label is normally removed once the Pod is ready, but also if the disk has failed. The failed volume
+  // would otherwise be reattached again when healing replaces the claim.
   const bool failed = reattached && node.has_failed_disk();
   if (!claim->bound || !(node.pod.ready || failed)) return;
   // The decision below is final, so it waits for a complete observation.
@@ -246,12 +255,15 @@ void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedS
   const std::optional<bool> has_losses =
       input.topology == nullptr ? std::nullopt : input.topology->has_losses;
   if (!reattached && (!has_losses.has_value() || !std::ranges::all_of(input.members, is_ready))) return;
-  // The previous policy erases a volume without a claim. The operator has checked nothing for a claim that a user has
-  // created, and the other copies may have been lost since it has created its own. After a loss, even replicas
-  // that are in sync may lack records of this volume.
+  // If the new claim has another volume, restoring the previous reclaim policy can erase the old volume. The
+  // old volume therefore stays retained in three cases:
+  // - A user has created the new claim, so the operator has never checked that the old data is not needed.
+  // - The cluster has an unacknowledged loss, so even in-sync replicas may lack records of the old volume.
+  // - The other nodes no longer have all of the data, although they had it when the new claim was created.
   const bool must_stay = claim->adopted || has_losses.value_or(true);
   if (!reattached && (must_stay || !IsDispensable(input, claim->node))) {
-    // A broker is ready before it is in sync again, and that delay must not retain the volume forever.
+    // A restarted broker becomes ready before its replicas are in sync again. Wait for such replicas, because
+    // the decision below would keep the volume retained forever.
     if (!must_stay && !node.may_have_last_copy() && AwaitsOtherReplicas(*input.topology, node.id)) return;
     steps->push_back(PatchVolume(
         volume, PolicyPatch("Retain", nullptr, nullptr), "RetainVolume",

@@ -1,11 +1,15 @@
 // Protects the data of claims that a user or another program has deleted. The functions are pure.
 //
-// Kubernetes cannot undo such a deletion, and it erases the volume after the claim. Every claim of a node
-// therefore has a finalizer, so that the protection does not depend on how soon the operator reacts. The operator
-// sets the reclaim policy of the PersistentVolume to Retain before it removes the finalizer, and it binds the
-// node's next claim to that volume unless the other nodes have all of its data. It restores the policy afterwards.
-// A Pod that still runs is kept until volume_replacement.h has drained the node. A volume on which its node fails
-// is retained only if it may hold a last copy, and it is not reattached if healing has deleted its claim.
+// Kubernetes cannot undo the deletion of a claim, and it erases the volume once the claim is gone. Every
+// claim of a node therefore has a finalizer, so that the protection does not depend on how soon the operator
+// reacts. After a deletion, the operator takes these steps:
+// 1. It sets the reclaim policy of the PersistentVolume to Retain, and only then removes the finalizer.
+// 2. It binds the node's next claim to that volume, unless the other nodes have all of the data.
+// 3. It restores the previous reclaim policy.
+//
+// If the node's Pod is still running, it is kept until volume_replacement.h has drained the node. If the node
+// has failed because of the volume, the volume is retained only if it may hold the last copy of records. Such
+// a volume is not reattached if healing has deleted its claim.
 #pragma once
 
 #include <string_view>
@@ -17,7 +21,8 @@
 
 namespace dohle::reconcile {
 
-// Adds the finalizer to the nodes' claims. Kubernetes does not let a deleted claim get it again.
+// Adds the operator's finalizer to the nodes' claims. It skips a claim that is being deleted and lacks the
+// finalizer, because Kubernetes allows no new finalizers on such an object.
 void AddClaimFinalizers(const StorageInput& input, NodeDecisions* decisions);
 
 // Returns the steps that report deleted claims and that retain, reattach and release their volumes. It also
@@ -27,11 +32,12 @@ PlannedSteps PlanDeletedClaims(const StorageInput& input, NodeDecisions* decisio
 // Returns true if the volume of `claim` may hold data that a successor of its deleted Cluster would use.
 bool MayHoldData(const OwnedObject& claim);
 
-// Returns the merge patch that retains `volume` for the deleted `claim` of a Cluster that has been deleted too, so that
-// a successor can reattach the volume. Returns null if the volume needs no change.
+// Handles a `claim` that was deleted together with its Cluster. Returns the merge patch that retains the
+// claim's `volume`, so that a later Cluster can reattach it. Returns null if the volume needs no change.
 k8s::Json RetentionWithoutCluster(const OwnedObject& claim, const OwnedObject& volume);
 
-// Sets Claim::retained. Until then, plan/safety.h keeps every Pod that has a deleted claim.
+// Sets Claim::retained for each claim whose volume the operator has retained. While a Pod uses a deleted
+// claim without that flag, plan/safety.h refuses to restart the Pod, because the volume would be erased.
 void MarkRetainedVolumes(const StorageState& storage, Nodes* nodes);
 
 }  // namespace dohle::reconcile

@@ -42,7 +42,8 @@ PlannedStep WithConsent(PlannedStep step, ReplacementTrigger trigger) {
   return step;
 }
 
-// Returns why `node` is still in the first stage, or nothing while its replicas move, which the balancer reports.
+// Returns why `node`, which is being drained, cannot stop yet. Returns nothing while its replicas are moving,
+// because the balancer reports that wait.
 std::optional<Obstacle> DrainObstacle(const Node& node, const Topology& topology) {
   if (resources::IsDedicated(node.id.value()))
     return Obstacle::Brief("the controller must leave the quorum first");
@@ -64,8 +65,9 @@ Removal NextReplacementStage(ReplacementTrigger trigger, Removal recorded, const
   DOHLE_CHECK(!row.is_failure);
   if (!row.drains) return Removal::kStopping;
   const bool stopping = recorded == Removal::kStopping, has_pod = broker.pod.exists();
-  // The cluster may be unreachable because the quorum lacks this broker's vote, so start it again if another
-  // broker is down too. A broker that still runs is not stopped without a check.
+  // Without a topology, the safety rules cannot be checked, so a broker that still has a Pod is not stopped.
+  // A broker that has already stopped stays stopped only if all other brokers are ready. Otherwise it starts
+  // again, because the cluster may be unreachable for lack of this broker's vote.
   if (topology == nullptr)
     return stopping && others_ready && !has_pod ? Removal::kStopping : Removal::kDraining;
   if (recorded != Removal::kDraining && !stopping) return Removal::kDraining;

@@ -1,20 +1,23 @@
-// The state machine that replaces the volumes of a node, whatever has made that necessary. It is the only code that
-// asks to stop a node for new volumes, or to delete the claims of a node that stays. The functions are pure.
+// The state machine that replaces the volumes of a node, both at the user's request and after a failure. It
+// returns the steps that stop the node and delete its claims. The functions are pure.
 //
 // A replacement has four stages:
-// 1. Drain. A node that can serve gives up its replicas and its vote. A node that cannot serve skips this stage.
+// 1. Drain. The node gives up its replicas and its vote. This stage is skipped after a failure, and for a
+//    broker with the trigger kGivenUp.
 // 2. Stop. The node's Pod is deleted.
 // 3. Release. The claims are deleted, and deleted_claims.h keeps a volume that may hold a last copy.
-// 4. Rejoin. The node gets new claims and a new Pod like any node that lacks them, and copies its replicas again.
+// 4. Rejoin. The node gets new claims and a new Pod like any node that lacks them, and copies its replicas
+//    again.
 //
-// The trigger is data, which selects a row of the table in replacement_stages.cc. That row names the rules of
-// plan/safety.h for the second and the third stage. Two planners decide when a replacement may start.
-// volume_replacement.h does so for the triggers that a user causes, and healing/heal_plan.h for failures. Neither waits for
-// the other, because a drain may need the replicas that a repair restores.
+// The trigger of a replacement selects a row of the table in replacement_stages.cc. That row names the rules
+// of plan/safety.h that the stages Stop and Release must meet. Two planners decide when a replacement may
+// start: volume_replacement.h for the triggers that a user causes, and healing/heal_plan.h for failures. A
+// repair does not wait for a drain, because the drain may need the replicas that the repair restores.
 //
-// The removal annotation of a broker's claims stores the stage (resources/member.h). A dedicated controller needs no
-// annotation, because it is in the first stage for as long as it votes. After a failure, the second and the third stage
-// happen in one pass, because the evidence of the failure disappears with the Pod.
+// If a user has caused the replacement, the removal annotation of a broker's claims stores the stage (see
+// resources/member.h). A dedicated controller needs no annotation, because it is in the stage Drain for as
+// long as it is a voter. After a failure, no stage is stored. Stop and Release then happen in one reconcile
+// pass, because the evidence of the failure disappears with the Pod.
 #pragma once
 
 #include <cstdint>
@@ -56,8 +59,9 @@ resources::Removal NextReplacementStage(ReplacementTrigger trigger, resources::R
 // Returns the step that deletes the Pod of `node`.
 PlannedStep StopForReplacement(const Replacement& replacement, const Node& node);
 
-// Returns the steps that delete `claims`, or a step that explains why the node must keep them for now. `runs` is false
-// once the node has reached the second stage. After a failure, the result also stops the node.
+// Returns the steps that delete `claims`, or a blocked step that explains why the node must keep them for
+// now. `runs` is true while the node should still run, which means that it is being drained. If the trigger
+// is a failure, the result also includes the step that deletes the node's Pod.
 PlannedSteps ReleaseVolumes(const Replacement& replacement, const Node& node, bool runs,
                             const std::vector<const Claim*>& claims, const Topology* topology);
 
@@ -66,7 +70,8 @@ PlannedStep WaitingReplacement(int32_t node, std::string reason, Obstacle obstac
 
 // Returns true if another broker could take over the replica that the broker `id` has of `partition`.
 bool HasOtherDestination(const Topology& topology, const PartitionInfo& partition, NodeId id);
-// Returns why the drain of the broker `id` has not ended. It must be cordoned, and all movable replicas must have moved.
+// Returns why the drain of the broker `id` has not ended, or nothing if it has. A drain ends when the broker
+// is cordoned, and each replica that another broker can take has moved.
 std::optional<std::string> DrainBlocker(const Topology& topology, NodeId id);
 
 }  // namespace dohle::reconcile

@@ -7,14 +7,16 @@
 namespace dohle::reconcile {
 namespace {
 
-// A new operator lists the Pods and the claims within this time of each other.
+// After a restart, the operator lists the Pods and the claims at most this far apart. Their timestamps are
+// the times at which it first saw them, so closer ones do not show which event came first.
 constexpr int64_t kSameListMs = 60'000;
 
 void WaitForFileSystem(const Claim& claim, int64_t mounted_ms, int64_t now_ms, ResizeProgress* progress) {
   progress->waiting_for = "the volume has grown, and its file system has not been resized yet";
   const bool within_timeout = now_ms - claim.resize_since_ms < kFileSystemResizeTimeoutMs;
   if (claim.resize_since_ms == 0 || mounted_ms == 0 || within_timeout) return;
-  // An operator that has started after both events cannot know their order, and another remount does no harm.
+  // Remount if the Pod was created before the file system resize became pending. Also do so if the two times
+  // are too close to show their order, because an unnecessary remount does no harm.
   if (mounted_ms < claim.resize_since_ms + kSameListMs) {
     progress->remount = true;
     progress->waiting_for = "the file system grows only when it is remounted, so the broker must restart";

@@ -34,7 +34,8 @@ env::Task<Listing> ListStorage(k8s::Client* client, k8s::Resource resource, std:
 }
 
 void ReadClasses(const std::vector<OwnedObject>& classes, const Nodes& nodes, StorageState* state) {
-  // Local mode binds claims without any class, so an empty list only matters once a claim is waiting.
+  // In local mode, there are no StorageClasses, and claims are bound anyway. An empty list of classes is
+  // therefore treated as unknown, unless some claim is still unbound.
   if (classes.empty() && std::ranges::none_of(nodes.AllClaims(), &Claim::unbound)) return;
   state->classes.emplace();
   int64_t newest_ms = -1;  // Kubernetes uses the newest of several default classes.

@@ -17,11 +17,12 @@
 
 namespace dohle::reconcile {
 
-// On a PersistentVolume: identifies the cluster for which the operator retains it (see deleted_claims.h).
+// The operator sets this label on a PersistentVolume that it retains after the claim was deleted. The value
+// identifies the cluster that the volume belongs to (see deleted_claims.h).
 inline constexpr std::string_view kRetainedForLabel = "dohle.dev/retained-for";
 
-// Returns the value of that label, or "" for a new cluster. It follows from the cluster id, so it stays the
-// same when the Cluster is deleted and applied again.
+// Returns the value of kRetainedForLabel for `cluster`, or "" if the cluster is new. The value is derived
+// from Kafka's cluster id, so it stays the same when the Cluster is deleted and applied again.
 std::string RetainedVolumeOwner(const ClusterResource& cluster, const Nodes& nodes);
 
 struct StorageState {

@@ -1,6 +1,7 @@
-// Decides whether a change of the spec may erase volumes. A smaller size and another class both need new volumes,
-// and a rollback requests them without anyone having intended that. The volumes therefore stay as they are until
-// the annotation dohle.dev/approve holds the id in status.volumePlanId. The functions are pure.
+// Decides whether a change of the spec may erase volumes. A smaller size or another StorageClass requires new
+// volumes. A user can request that by accident, for example by rolling back to an older manifest. The volumes
+// therefore stay as they are until the user copies status.volumePlanId into the annotation dohle.dev/approve.
+// The functions are pure.
 #pragma once
 
 #include <span>
@@ -12,8 +13,9 @@
 
 namespace dohle::reconcile {
 
-// Returns the id that approves the volumes in the current spec. It stays the same during a replacement, even if other
-// fields change. It includes the generation that began the plan, so an old approval never matches a later request.
+// Returns the id with which the user approves the volumes in the current spec. The id stays the same during a
+// replacement, even if other fields of the spec change. It includes the Cluster's generation at the time of
+// the request, so an old approval never matches a later request.
 std::string VolumePlanId(const ClusterResource& cluster);
 
 // Returns true if the user has approved that id.

@@ -105,7 +105,8 @@ std::optional<std::string> BrokerObstacle(const Topology& topology, const Volume
         "broker",
         BytesText(static_cast<double>(moving)), BytesText(room));
   }
-  // The drain could never end, because the broker may stop only after it has withdrawn its report.
+  // A broker may stop only after it has withdrawn its report that it may hold the last copy of records. A
+  // broker with a failed volume cannot withdraw that report, so its drain would never end.
   if (replacement.replaces_failed_volume && replacement.last_copy == resources::LastCopy::kPossible)
     return "a broker with a failed volume cannot rule out that it has the last copy of records; repair the "
            "disk "

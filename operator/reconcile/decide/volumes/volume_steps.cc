@@ -50,7 +50,8 @@ void SizeExistingClaim(const VolumeState& state, ClaimDecisions* decisions) {
   if (claim.deleting) decisions->uid = claim.uid;
   // The operator sets this immutable field when it reattaches a volume, and omitting it would remove it.
   decisions->volume_name = claim.volume_name;
-  // If the spec names another class and later returns to this one, that is a new request.
+  // Clear the record of the requested class once the spec names another class. If the spec later returns to
+  // the first class, that must count as a new request.
   if (const std::string& named = claim.named_class; !named.empty())
     decisions->Annotate(kNamedClassAnnotation, named == state.volume.storage_class_name ? named : "");
   // The access modes and the storage class of an existing claim are immutable, so the requested ones are ignored.
@@ -77,8 +78,10 @@ void SizeNewClaim(const WantedClaim& claim, const VolumeStates& volumes, ClaimDe
 
 void DecideReplacement(const ClusterResource& cluster, VolumeState* state) {
   const Claim& claim = state->claim;
-  // A larger size was reverted before the volume grew. Kubernetes cannot withdraw the request, but the volume
-  // has the right size. Only automatic growth needs a claim without a pending request.
+  // The user has raised the size and reverted that before the volume grew. The claim still requests the
+  // larger size, which Kubernetes cannot undo. The volume has the right capacity, however, so it is not
+  // replaced. That does not apply with autoGrow, because automatic growth never starts while a request is
+  // pending.
   if (state->size.shrinks && !state->volume.auto_grow &&
       claim.capacity == NewSize(state->volume, std::nullopt, claim.grown)) {
     state->size.shrinks = false;

@@ -30,7 +30,9 @@ struct VolumeState {
   std::string replacement_reason;  // The reason why the volume must be replaced, or "".
   bool discarded = false;          // True if the user has deleted the claim or has requested its replacement.
   std::string difference;          // The reason why only a new volume could match the spec, or "".
-  bool kept = false;  // True if the volume stays despite that, for lack of an approval (volume_approval.h).
+  // True if the volume differs from the spec, but is kept because the user has not approved its replacement
+  // (see volume_approval.h).
+  bool kept = false;
 };
 using VolumeStates = std::vector<VolumeState>;
 
@@ -44,8 +46,9 @@ VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resourc
 VolumeStates VolumesToReplace(const ClusterResource& cluster, const resources::Member& member,
                               const Nodes& nodes);
 
-// Returns `volume` with the size that a new claim of a node with `role` needs. While the other nodes keep larger volumes
-// for lack of an approval, it has their size, because it may have to hold as much data.
+// Returns `volume` with the size that a new claim of a node with `role` needs. If the spec has lowered the
+// size without an approval, the existing nodes keep their larger volumes. The new claim then gets the larger
+// size too, because it may have to hold as much data.
 api::StorageVolume WithKeptSize(api::StorageVolume volume, resources::Role role, const VolumeStates& volumes);
 
 // Sets the requested sizes and the size annotations of the claims of `members`. An existing claim keeps its

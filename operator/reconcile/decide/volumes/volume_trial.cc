@@ -22,7 +22,8 @@ int64_t TrialBytes(const VolumeState& state) {
   return NewSize(state.volume, state.volume.auto_grow, state.claim.grown);
 }
 
-// The name identifies the request, so that a trial never vouches for another class, size or node.
+// Returns the name of a trial claim. It contains a digest of the old claim's UID and of the new class and
+// size, so that a successful trial is never taken as proof for another request.
 k8s::ObjectName TrialName(const ClusterResource& cluster, const VolumeState& state) {
   const std::string request = fmt::format("{} {} {}", state.claim.uid,
                                           state.volume.storage_class_name.value_or(""), TrialBytes(state));
@@ -120,7 +121,8 @@ std::string RunTrial(const StorageInput& input, const VolumeState& state, NodeDe
   });
   if (model != input.templates.end()) {
     Json spec = model->body["spec"];
-    // A controller only gives up its volume once its next zone has provided one.
+    // If a dedicated controller moves to another zone, the trial runs in that zone. The controller then gives
+    // up its volume only after the new zone has provided one.
     if (const std::string& zone = input.nodes[state.node].next_zone; !zone.empty())
       spec["nodeSelector"][input.cluster.spec.rack_topology_key.value_or("")] = zone;
     decisions->further_objects.push_back(TrialPod(input.cluster, state, spec));

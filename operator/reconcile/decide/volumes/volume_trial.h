@@ -5,10 +5,12 @@
 // Many classes provision only for a Pod, so a waiting trial claim gets a Pod that exits at once. The trial
 // claim is deleted after the old claim, or when the change is reverted.
 //
-// A replacement that only follows the spec is pointless if admission changes the new class or size, so its trial fails
-// then. A dry run normally shows that before the trial claim exists.
+// An admission webhook may change the class or the size of new claims. If the only purpose of a replacement
+// is to get the class or size in the spec, it would then achieve nothing, so its trial fails. A dry run
+// normally detects this before the trial claim is created.
 //
-// A trial would use up a PersistentVolume of a class without a provisioner, so an available one suffices there.
+// A StorageClass without a provisioner gets no trial claim, because that claim would use up one of the
+// PersistentVolumes that an administrator has created. It is enough that a suitable volume is available.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +23,8 @@
 
 namespace dohle::reconcile {
 
-// On a Cluster: "true" replaces volumes without trial claims, for example if a quota has no room for them.
+// If this annotation of a Cluster is "true", the operator replaces volumes without creating trial claims
+// first. That helps, for example, if a quota has no room for them.
 inline constexpr std::string_view kSkipVolumeTrialAnnotation = "dohle.dev/skip-volume-trial";
 
 // Returns true if the check has succeeded for every volume of `member` that must be replaced.
