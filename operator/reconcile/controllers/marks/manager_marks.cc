@@ -93,8 +93,7 @@ int MarkRankOf(const TopicResource& topic, const ClusterResource& cluster) {
   if (owns) return 3;
   // A new Topic is marked at once, so that the mark exists when the Topic becomes ready.
   const std::string_view reason = ReadyReason(topic.status);
-  const bool refused = reason == kReasonAdoptionRefused || reason == kReasonResourceConflict ||
-                       reason == kReasonAdoptionRefused;
+  const bool refused = reason == kReasonAdoptionRefused || reason == kReasonResourceConflict;
   return refused ? 0 : 2;
 }
 
