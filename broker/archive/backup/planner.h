@@ -30,8 +30,11 @@ struct LogSample {
   bool tiered = false;
   std::optional<uint64_t> compacted_bytes;  // The size of the log, if the topic is or was compacted.
   std::vector<storage::EpochStart> epochs;
-  // After a rollback, the bucket can hold other records than the log despite equal leader epochs (see
-  // ReusedObjects). These are the offsets from which that is so for the backup's extents and for the chunks.
+  // If a replica and the metadata were rolled back to older copies, a leader epoch can be used twice. The
+  // bucket can then hold records that differ from the log's, although their offsets and leader epochs are the
+  // same (see ReusedObjects). `extents_differ_from` is the offset at which such a difference begins in the
+  // backup's extents, and `chunks_differ_from` is where it begins in the chunks of tiered storage. Each is
+  // absent if no difference is known.
   std::optional<Offset> extents_differ_from = {};
   std::optional<Offset> chunks_differ_from = {};
 };
@@ -77,10 +80,12 @@ struct BackupPlan {
 // Returns nothing if there are no such records, or if the sample cannot prove that there are.
 std::optional<kafka::Loss> LossOfBackup(const BackupLog& backup, const LogSample& sample);
 
-// One object serves one leader epoch. It remembers the uploads that are not committed yet, and is not thread-safe.
+// Plans the backup of one partition during one leader epoch. It remembers the uploads that are not committed
+// yet, and is not thread-safe.
 class BackupPlanner {
  public:
-  // `options` must outlive the object. `random_bits` selects the jitter.
+  // `options` must outlive the object. `random_bits` selects a jitter that lowers the planner's age and
+  // extent count limits by up to a quarter.
   BackupPlanner(const BackupOptions& options, PartitionId id, uint64_t random_bits)
       : options_(options), id_(id), jitter_(1 - static_cast<double>(random_bits % 256) / 1024) {}
 
@@ -106,8 +111,8 @@ class BackupPlanner {
     int reports = 0;
   };
 
-  // The sequences of the catalog and of the partition's backup when a change with new extents was planned.
-  // BeginRound() compares them with a later catalog to learn whether the change was committed.
+  // The sequence numbers that the catalog and the partition's backup had when Plan() returned a change with
+  // new extents. BeginRound() compares them with a later catalog to learn whether the change was committed.
   struct Basis {
     int64_t catalog_sequence;
     int64_t backup_sequence;

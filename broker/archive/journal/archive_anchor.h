@@ -50,7 +50,8 @@ struct ArchiveAnchor {
   friend bool operator==(const ArchiveAnchor&, const ArchiveAnchor&) = default;
 };
 
-// Parses the two settings. It accepts any text.
+// Returns the anchor that kArchiveIdProperty and kArchiveWriterProperty describe. It never fails: a malformed
+// value of kArchiveWriterProperty is treated as absent.
 ArchiveAnchor AnchorOf(const metadata::MetadataImage& image);
 // Returns the value of kArchiveWriterProperty for `anchor`, whose id must not be empty.
 std::string EncodeAnchor(const ArchiveAnchor& anchor);
@@ -59,8 +60,11 @@ std::string EncodeAnchor(const ArchiveAnchor& anchor);
 // string.
 std::string AnchoredArchiveId(const metadata::MetadataImage& image);
 
-// Returns `anchor` with `writer_end` filled in, unless it is already set. `term` is the term of the calling
-// controller. The last writer's term has ended before it, so the start offset of `term` is used.
+// A controller that begins its `term` may find an anchor that does not yet record where the last writer's
+// term ended. This function returns such an anchor with `writer_end` set to the start offset of `term`,
+// because the last writer's term cannot have ended later. It also lowers `writer_epoch` below the epoch of
+// `term` if necessary, so that only earlier controllers count as writers. An anchor that has no id, or that
+// already has a `writer_end`, is returned unchanged.
 ArchiveAnchor WithEndOfWriter(ArchiveAnchor anchor, ControllerTerm term);
 
 // Returns true if an earlier controller of this cluster can have written `commit`, because the commit's epoch

@@ -82,9 +82,14 @@ Status CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEp
 bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& options, bool may_block,
                   FetchedPartition& fetched);
 
-// Tries to execute `fetched.remote_read` with a further limit of `max_bytes`, and stores the records or the error.
-// Returns false if the records must be downloaded first. See storage::RemoteLog::TryRead() for `ready`. The function
-// never waits, and must be called outside the lane. A download is charged to the address `client`.
+// If the fetch offset is only in tiered storage, ReadForFetch() leaves a plan in `fetched.remote_read`. This
+// function executes that plan, with the plan's size limit or `max_bytes`, whichever is lower. It stores the
+// records or the error in `fetched`, clears the plan, and returns true.
+//
+// If the records must be downloaded first, the function keeps the plan and returns false. Unless `ready` is
+// null, it also starts the download, and `ready` is set when the caller should try again. The download is
+// charged to the client address `client`. The function never waits, and must be called outside the
+// partition's lane.
 bool ReadRemote(FetchedPartition& fetched, uint64_t max_bytes,
                 const std::shared_ptr<env::OneShot<bool>>& ready, std::string_view client = {});
 

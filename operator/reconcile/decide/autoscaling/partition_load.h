@@ -1,5 +1,5 @@
-// Measures how a topic's load is spread over its partitions, and predicts what the busiest partition and the busiest
-// consumer would get after a growth. The logic is pure and not thread-safe.
+// Measures how a topic's load is spread over its partitions, and predicts the load of the busiest partition
+// and of the busiest consumer after partitions are added. The logic is pure and not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -23,18 +23,21 @@ struct TopicLoad {
   double Indivisible() const;
   // Returns the load that the topic would have with `count` partitions.
   TopicLoad With(int32_t count) const;
-  // Returns the load of the busiest of `consumers`, which must be positive.
+  // Assumes that a group with `consumers` members divides the partitions as evenly as possible, and returns
+  // the estimated load of its busiest member. `consumers` must be positive.
   double BusiestConsumer(int32_t consumers) const;
 };
 
 // The mean rate of each partition over about the last half minute.
 class PartitionRates {
  public:
-  // Adds the rate of each partition during `elapsed_ms`. The history starts again if the number of partitions changes.
+  // Records a sample. `per_second` holds the rate of each partition during the last `elapsed_ms`. If the
+  // number of partitions has changed, the earlier samples are discarded.
   void Add(std::span<const double> per_second, int64_t elapsed_ms);
   // Returns nothing unless the topic has been measured for 15 seconds with `partitions` partitions.
   std::optional<TopicLoad> Load(int32_t partitions) const;
-  // Returns true if there are partitions from the index `first` on, and none of them has got any record.
+  // Returns true if the partition `first` exists, and the measured rate is zero for it and for all later
+  // partitions.
   bool AreUnusedFrom(int32_t first) const;
 
  private:
