@@ -170,6 +170,9 @@ Status LogLoader::OpenSegments(const PartitionListing& listing) {
   if (options_.has_checkpoints) {
     if (!segments_.empty()) DOHLE_RETURN_IF_ERROR(RestoreMissingSegments(listing));
     DOHLE_RETURN_IF_ERROR(FindLostRecords(listing));
+    const std::set<Offset> indexes = listing.OffsetsOf(kIndexSuffix);
+    findings_.lost_last_segment = !indexes.empty() && *indexes.rbegin() >= options_.log_start_offset &&
+                                  (segments_.empty() || *indexes.rbegin() > segments_.active().base_offset());
   }
   for (const ListedFile& file : listing.files) {
     const bool is_index = file.suffix == kIndexSuffix || file.suffix == kTimeIndexSuffix ||

@@ -1,5 +1,6 @@
 #include "tests/sim/client.h"
 
+#include "lib/base/log.h"
 #include "lib/kafka/messages/api_versions_request.h"
 #include "lib/kafka/messages/api_versions_response.h"
 #include "lib/kafka/messages/find_coordinator_request.h"
@@ -21,7 +22,10 @@ env::Task<StatusOr<Client::ConnectionPtr>> Client::Open(env::Endpoint endpoint) 
   }
   auto opened = co_await kafka::client::BrokerConnection::Open(env_.transport, executor(),
                                                                std::move(endpoint), std::move(options));
-  if (!opened.ok()) co_return opened.status();
+  if (!opened.ok()) {
+    log::Debug("sim", "{} cannot connect to {}: {}", id_, key, Message(opened.status()));
+    co_return opened.status();
+  }
   ConnectionPtr connection = std::move(*opened);
   if (!software_name_.empty()) {
     kafka::ApiVersionsRequest request;
@@ -99,7 +103,8 @@ env::Task<StatusOr<env::Endpoint>> Client::LookUpCoordinator(RequestTarget coord
   co_return MakeStatus(StatusCode::kUnavailable, "{} has no coordinator", key);
 }
 
-void Client::Lost(const RequestTarget& request_target, const ConnectionPtr& connection) {
+void Client::Lost(const RequestTarget& request_target, const ConnectionPtr& connection, const Status& error) {
+  log::Debug("sim", "A request of {} has failed: {}", id_, Message(error));
   std::erase_if(connections_, [&](const auto& entry) { return entry.second == connection; });
   Forget(request_target);
   if (request_target == RequestTarget::Any()) ++next_;

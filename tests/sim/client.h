@@ -82,7 +82,7 @@ class Client {
     if (!connected.ok()) co_return connected.status();
     const ConnectionPtr connection = *connected;
     auto answer = co_await connection->Call<Response>(std::move(request), version);
-    if (!answer.ok()) Lost(request_target, connection);
+    if (!answer.ok()) Lost(request_target, connection, answer.status());
     co_return answer;
   }
 
@@ -90,7 +90,7 @@ class Client {
   env::Task<StatusOr<ConnectionPtr>> Open(env::Endpoint endpoint);
   env::Task<StatusOr<ConnectionPtr>> ConnectToAny();
   env::Task<StatusOr<env::Endpoint>> LookUpLeader(TopicPartition partition);
-  void Lost(const RequestTarget& request_target, const ConnectionPtr& connection);
+  void Lost(const RequestTarget& request_target, const ConnectionPtr& connection, const Status& error);
 
   env::Env& env_;
   const std::vector<env::Endpoint> brokers_;

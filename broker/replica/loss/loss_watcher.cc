@@ -209,10 +209,11 @@ env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const st
   const TopicIdPartition key{partition.topic_id(), partition.name().partition};
   const PartitionRegistration* state = FindReplica(image, key, node_id_);
   Offset end{0};
-  bool has_files = false;
+  bool has_files = false, lost_last_segment = false;
   auto read = [&](storage::Log& log, Offset) {
     end = log.log_end_offset();
     has_files = log.has_files();
+    lost_last_segment = log.load_findings() != nullptr && log.load_findings()->lost_last_segment;
     return OkStatus();
   };
   const Status readable = co_await partition.WithLog(read, /*only_from_leader=*/false);
@@ -233,11 +234,13 @@ env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const st
   const DirectoryId assigned = state->DirectoryOf(node_id_);
   const bool unassigned = assigned == kUnassignedDirectory || assigned == kMigratingDirectory;
   const bool emptied = !is_listed && !has_files && (unassigned ? used.empty() : !used.contains(assigned));
-  if (!emptied && found.high_watermark <= end) co_return;
+  // After a clean shutdown, the checkpoint shows exactly whether a missing segment had committed records.
+  const bool may_lack_end = emptied || (lost_last_segment && (found.may_lack_more || !is_listed));
+  if (!may_lack_end && found.high_watermark <= end) co_return;
   // If the log already has a finding from an earlier start, that finding keeps its epoch and high watermark.
   // The partition may have reused the lost offsets in a later epoch, so the new values could hide the loss.
   IncompleteLog& log = findings_.incomplete_logs.try_emplace(key, found).first->second;
-  log.may_lack_more = log.may_lack_more || found.may_lack_more || emptied;
+  log.may_lack_more = log.may_lack_more || found.may_lack_more || may_lack_end;
   log.was_alone = log.was_alone || found.was_alone;
 }
 

@@ -44,6 +44,9 @@ struct LoadFindings {
   // True if flushed records have disappeared since the previous process has used the log. The log then ends
   // below its recovery point, or `missing` has a new entry.
   bool lost_flushed_records = false;
+  // True if the index of a segment follows the last log file. That segment has disappeared, and it may have had records
+  // that no checkpoint mentions yet.
+  bool lost_last_segment = false;
   // True if the directory contains a damage checkpoint from an earlier run. Its entries are included in
   // `suspects` and may be out of date, so the file must be rewritten or removed after they have been
   // verified.
