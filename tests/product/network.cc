@@ -40,8 +40,9 @@ class ResolvingTransport final : public env::Transport {
     auto connection = co_await inner_.Connect(executor, std::move(endpoint), timeout);
     if (!connection.ok() || !is_client) co_return connection;
     env::SimLinkOf(**connection).on_timeout = [this, peer](absl::Duration cut) {
-      network_.note(fmt::format("A request of {} to {} has timed out after the power cut at {:.1f}s.",
-                                network_.CurrentHost(), peer, absl::ToDoubleSeconds(cut)));
+      network_.note(
+          fmt::format("A request of {} to {} has timed out, because a fault ended its connection at {:.1f}s.",
+                      network_.CurrentHost(), peer, absl::ToDoubleSeconds(cut)));
     };
     co_return connection;
   }

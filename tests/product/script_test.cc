@@ -75,7 +75,7 @@ TEST(ScriptTest, NamesThePowerCutThatMakesARequestTimeOut) {
     audit)";
   const Outcome outcome = RunScenario(kText, 1, AllExtensions());
   ASSERT_TRUE(outcome.passed) << outcome.report;
-  EXPECT_THAT(outcome.history, testing::Contains(HasSubstr("has timed out after the power cut at 20.0s")));
+  EXPECT_THAT(outcome.history, testing::Contains(HasSubstr("because a fault ended its connection at 20.0s")));
 }
 
 TEST(ScriptTest, TheSameSeedYieldsTheSameHistory) {

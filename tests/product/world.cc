@@ -51,7 +51,7 @@ struct World::Parts {
   std::vector<std::function<void(const Fault&, bool)>> fault_observers;
   std::function<bool(const Fault&)> fault_filter;
   std::vector<Event> events;
-  std::vector<absl::Duration> timeouts_after_power_cuts;
+  std::vector<absl::Duration> timeouts_after_faults;
   Status failure;
   object_store::SimBucket bucket{sim};
   ApiServer api{sim};
@@ -116,7 +116,7 @@ void World::Parts::NoteConditions(const std::string& subject, const Object& befo
 World::World(uint64_t seed) : parts_(std::make_unique<Parts>(seed)) {
   parts_->network.note = [this](const std::string& text) {
     Note(text);
-    parts_->timeouts_after_power_cuts.push_back(now());
+    parts_->timeouts_after_faults.push_back(now());
   };
   parts_->workstation.Crash(env::SimNode::CrashKind::kProcess);
   OnChange(
@@ -334,8 +334,8 @@ void World::EndAll() {
 }
 
 const std::vector<FaultRecord>& World::faults() const { return parts_->faults.records(); }
-const std::vector<absl::Duration>& World::timeouts_after_power_cuts() const {
-  return parts_->timeouts_after_power_cuts;
+const std::vector<absl::Duration>& World::timeouts_after_faults() const {
+  return parts_->timeouts_after_faults;
 }
 
 }  // namespace dohle::product

@@ -229,8 +229,8 @@ class World {
   void End(size_t fault);
   void EndAll();
   const std::vector<FaultRecord>& faults() const;
-  // Returns the times at which a client's request has timed out on a connection that a power cut had silently ended.
-  const std::vector<absl::Duration>& timeouts_after_power_cuts() const;
+  // Returns the times at which a client's request has timed out on a connection that a fault had silently ended.
+  const std::vector<absl::Duration>& timeouts_after_faults() const;
 
  private:
   struct Parts;

@@ -40,14 +40,17 @@ void SimLink::Attach(int side, SimEnd* listener) { end(side).end = listener; }
 void SimLink::Detach(int side) {
   if (std::exchange(end(side).gone, true)) return;
   end(side).end = nullptr;
+  if (outgoing(side).route->cut) end(side).vanished_at = network_.scheduler().now();
   Send(side, {Kind::kEnd, {}});
-  if (on_timeout && end(1).vanished_at && end(0).awaits_response && !end(0).failed)
+  const bool noticed = end(0).failed || outgoing(1).ended;
+  if (on_timeout && end(1).vanished_at && end(0).awaits_response && !noticed)
     on_timeout(end(1).vanished_at->since_origin());
 }
 
 void SimLink::Abort(int side) {
   if (std::exchange(end(side).gone, true)) return;
   end(side).end = nullptr;
+  if (outgoing(side).route->cut) end(side).vanished_at = network_.scheduler().now();
   Send(side, {Kind::kReset, {}});
 }
 

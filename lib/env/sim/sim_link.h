@@ -56,7 +56,8 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   // Also holds the data that side 0 sends while `route` is cut. SimNetwork::Cut() calls this if its argument `from` is
   // the "host:port" of that side, which stalls one connection while the others between the same hosts work.
   void SetOwnRoute(SimRoute& route) { outgoing(0).own_route = &route; }
-  // Receives the time at which side 1 vanished, if side 0 later closes while it still awaits a response.
+  // Receives the time at which side 1 lost its power or closed behind a cut route. It is called if side 0 never learns of
+  // that, and closes while it still awaits a response.
   std::function<void(absl::Duration since_origin)> on_timeout;
 
   // Implement Connection::TryRead() and Connection::TryWrite() for `side`.

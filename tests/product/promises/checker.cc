@@ -64,7 +64,7 @@ class Checker {
   bool IsServedAfter(const Write& write, int64_t ms) const;
   bool IsDisturbed(int64_t from_ms, int64_t until_ms, bool only_operator = false) const;
   // Returns the longest part of this period that one request has waited on a connection that a power cut had ended.
-  int64_t TimeoutAfterPowerCutMs(int64_t from_ms, int64_t until_ms) const;
+  int64_t TimeoutAfterFaultMs(int64_t from_ms, int64_t until_ms) const;
   void CheckFailure(const Failure& failure);
 
   // Records a violation, unless `rule` already has one.
@@ -115,9 +115,9 @@ bool Checker::IsDisturbed(int64_t from_ms, int64_t until_ms, bool only_operator)
   });
 }
 
-int64_t Checker::TimeoutAfterPowerCutMs(int64_t from_ms, int64_t until_ms) const {
+int64_t Checker::TimeoutAfterFaultMs(int64_t from_ms, int64_t until_ms) const {
   int64_t longest_ms = 0;
-  for (const int64_t ended_ms : h_.timeouts_after_power_cuts_ms)
+  for (const int64_t ended_ms : h_.timeouts_after_faults_ms)
     longest_ms =
         std::max(longest_ms, std::min(until_ms, ended_ms) - std::max(from_ms, ended_ms - kMaxPauseMs));
   return longest_ms;
@@ -409,7 +409,7 @@ void Checker::CheckWait(const Wait& wait) {
     return fmt::format("{} waited from {} to {}", wait.what, Time(wait.from_ms), Time(until_ms));
   };
   if (!IsDisturbed(wait.from_ms, until_ms)) {
-    const int64_t pause_ms = until_ms - wait.from_ms - TimeoutAfterPowerCutMs(wait.from_ms, until_ms);
+    const int64_t pause_ms = until_ms - wait.from_ms - TimeoutAfterFaultMs(wait.from_ms, until_ms);
     result_.longest_pause_ms = std::max(result_.longest_pause_ms, pause_ms);
     if (pause_ms > kMaxPauseMs) Violate("A client has paused without a fault", details());
   }
@@ -475,7 +475,7 @@ Judgement Checker::Run() {
     return MayBeCleanedUp(writes_.at(id), at_ms) || ExcuseOf(writes_.at(id), at_ms, &cause);
   };
   const auto is_disturbed = [this](int64_t from_ms, int64_t until_ms) {
-    return IsDisturbed(from_ms, until_ms) || TimeoutAfterPowerCutMs(from_ms, until_ms) > 0;
+    return IsDisturbed(from_ms, until_ms) || TimeoutAfterFaultMs(from_ms, until_ms) > 0;
   };
   CheckKeyOrder(h_, {may_be_gone, is_disturbed, [this](RecordId id) { return Describe(writes_.at(id)); },
                      [this](std::string_view rule, const std::string& details) { Violate(rule, details); }});

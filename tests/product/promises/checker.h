@@ -4,7 +4,8 @@
 //     receives it. A durable record stays durable. Deleted and aborted records never return. A record that a share
 //     group gives up gets its dead letter.
 //  2. Without a fault, no client fails, skips a record, or pauses for longer than kMaxPauseMs. A pause may also
-//     include one request timeout on a connection that a power cut has ended.
+//     include one request timeout on a connection that an earlier fault has ended unnoticed, which a power cut
+//     does, and the deletion of an isolated Pod too.
 //  3. If clients cannot work or records were lost, the status reports it in time. In the first tier, it reports no
 //     loss. The published lag is the true lag.
 //  4. Following the advice in the status loses nothing more, and every complete restore point restores.

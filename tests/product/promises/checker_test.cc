@@ -349,7 +349,7 @@ TEST_F(PromiseCheckerTest, OnlyAFaultMayPauseOrFailAClient) {
 TEST_F(PromiseCheckerTest, APowerCutExcusesOneRequestTimeout) {
   h_.waits.push_back({"a producer", 100'000, 135'000});
   EXPECT_EQ(Verdict(), "A client has paused without a fault");
-  h_.timeouts_after_power_cuts_ms = {130'000, 160'000};
+  h_.timeouts_after_faults_ms = {130'000, 160'000};
   EXPECT_EQ(Verdict(), "");
   h_.waits.back().until_ms = 165'000;
   EXPECT_EQ(Verdict(), "A client has paused without a fault");

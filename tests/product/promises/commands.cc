@@ -629,8 +629,8 @@ Status Observer::Finish() {
   for (auto& [name, group] : history_.groups) {
     if (group.until_ms == kNever) group.until_ms = group.from_ms;  // The group has had no chance to catch up.
   }
-  for (const absl::Duration time : world_.timeouts_after_power_cuts())
-    history_.timeouts_after_power_cuts_ms.push_back(NowMs() - absl::ToInt64Milliseconds(world_.now() - time));
+  for (const absl::Duration time : world_.timeouts_after_faults())
+    history_.timeouts_after_faults_ms.push_back(NowMs() - absl::ToInt64Milliseconds(world_.now() - time));
   if (model_.weakest_tier() == Tier::kSecond) history_.first_tier_until_ms = 0;
   history_.may_suspect_losses = model_.looks_like_power_cut();
   Judgement judgement = Judge(history_);

@@ -212,8 +212,8 @@ struct History {
   // True if the cluster may report a possible loss even in the first tier. See FaultModel::looks_like_power_cut().
   bool may_suspect_losses = false;
   int64_t first_corruption_ms = kNever;  // The time at which a fault has first corrupted a file.
-  // The times at which a request has timed out on a connection that a power cut had silently ended.
-  std::vector<int64_t> timeouts_after_power_cuts_ms;
+  // The times at which a request has timed out on a connection that a fault had silently ended.
+  std::vector<int64_t> timeouts_after_faults_ms;
   // The times at which the administrator replaced a Cluster that had lost all volumes and had no restore point.
   std::vector<int64_t> fresh_starts_ms;
   std::vector<LagReading> lags;
