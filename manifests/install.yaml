@@ -6689,10 +6689,6 @@ spec:
                       updated about once a minute.
                     format: date-time
                     type: string
-                  owner:
-                    description: The value for `restore.takeOverFrom` in a successor
-                      of this Cluster.
-                    type: string
                 type: object
               balance:
                 description: 'The ids of balancing plans, for `balance.mode: Approve`.'
@@ -7023,9 +7019,6 @@ spec:
                     protocol:
                       description: The value that clients use as `security.protocol`.
                       type: string
-                    type:
-                      description: The type of the listener.
-                      type: string
                   required:
                   - name
                   type: object
@@ -7077,6 +7070,7 @@ spec:
                 properties:
                   owner:
                     description: The name under which this Cluster claims the archive.
+                      A successor needs it as `takeOverFrom`.
                     type: string
                   remoteBytes:
                     description: The size of the tiered records in the object store.
@@ -7919,15 +7913,6 @@ spec:
                   group:
                     description: The name of the group.
                     type: string
-                  groupType:
-                    description: 'The kind of the group: `Classic`, `Consumer`, `Share`
-                      or `Streams`.'
-                    type: string
-                  idleMembers:
-                    description: The number of members of the group that have no partition
-                      of any topic.
-                    format: int32
-                    type: integer
                   members:
                     description: The number of members of the group.
                     format: int32
@@ -7964,23 +7949,6 @@ spec:
                 description: The last known number of partitions.
                 format: int32
                 type: integer
-              queue:
-                description: The failed deliveries to all share groups that consume
-                  the topic. Each broker counts from its start, so the numbers fall
-                  when a broker restarts. It is absent without a share group, with
-                  `spec.bootstrapServers`, and while a ready broker does not respond.
-                properties:
-                  recordsAtDeliveryLimit:
-                    description: The number of records that were given up because
-                      they reached the delivery limit.
-                    format: int64
-                    type: integer
-                  redeliveries:
-                    description: The number of deliveries of records that were delivered
-                      before.
-                    format: int64
-                    type: integer
-                type: object
               recordsInPerSecond:
                 description: The records per second that producers write. It is absent
                   while it is unknown.

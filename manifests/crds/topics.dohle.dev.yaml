@@ -460,13 +460,6 @@ spec:
                     group:
                       description: The name of the group.
                       type: string
-                    groupType:
-                      description: "The kind of the group: `Classic`, `Consumer`, `Share` or `Streams`."
-                      type: string
-                    idleMembers:
-                      description: The number of members of the group that have no partition of any topic.
-                      format: int32
-                      type: integer
                     members:
                       description: The number of members of the group.
                       format: int32
@@ -496,18 +489,6 @@ spec:
                   description: The last known number of partitions.
                   format: int32
                   type: integer
-                queue:
-                  description: The failed deliveries to all share groups that consume the topic. Each broker counts from its start, so the numbers fall when a broker restarts. It is absent without a share group, with `spec.bootstrapServers`, and while a ready broker does not respond.
-                  properties:
-                    recordsAtDeliveryLimit:
-                      description: The number of records that were given up because they reached the delivery limit.
-                      format: int64
-                      type: integer
-                    redeliveries:
-                      description: The number of deliveries of records that were delivered before.
-                      format: int64
-                      type: integer
-                  type: object
                 recordsInPerSecond:
                   description: The records per second that producers write. It is absent while it is unknown.
                   type: number

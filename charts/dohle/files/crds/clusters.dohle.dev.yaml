@@ -6161,9 +6161,6 @@ spec:
                       description: The time of a recent complete restore point. It is updated about once a minute.
                       format: date-time
                       type: string
-                    owner:
-                      description: The value for `restore.takeOverFrom` in a successor of this Cluster.
-                      type: string
                   type: object
                 balance:
                   description: "The ids of balancing plans, for `balance.mode: Approve`."
@@ -6462,9 +6459,6 @@ spec:
                       protocol:
                         description: The value that clients use as `security.protocol`.
                         type: string
-                      type:
-                        description: The type of the listener.
-                        type: string
                     required:
                       - name
                     type: object
@@ -6510,7 +6504,7 @@ spec:
                   description: Describes the records of all tiered topics.
                   properties:
                     owner:
-                      description: The name under which this Cluster claims the archive.
+                      description: The name under which this Cluster claims the archive. A successor needs it as `takeOverFrom`.
                       type: string
                     remoteBytes:
                       description: The size of the tiered records in the object store. It is absent while it is unknown.
