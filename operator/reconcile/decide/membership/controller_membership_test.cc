@@ -157,7 +157,7 @@ TEST(ControllerMembershipTest, RemovesVoteThenPodThenClaim) {
   EXPECT_EQ(last().find("Pod/"), std::string::npos) << last();
   topology->quorum.voters.pop_back();
   EXPECT_EQ(Controllers(one, live, &topology), "1000* 1001* 1002*!- brokers only");
-  EXPECT_NE(last().find("Update PersistentVolumeClaim/data-quickstart-controller-1002: "
+  EXPECT_NE(last().find("MarkClaim PersistentVolumeClaim/data-quickstart-controller-1002: "
                         "the claim's controller has left the quorum and is being removed\n"),
             std::string::npos)
       << last();

@@ -250,7 +250,7 @@ TEST(ClusterPlanTest, RemovesObsoletePodLabelsWithoutRestart) {
       ConvergedObjects(TestCluster(R"({"podTemplate":{"metadata":{"labels":{"team":"x"}}}})"));
   const std::string text = Plan(TestCluster(), live);
   EXPECT_EQ(text.find("RestartBroker"), std::string::npos) << text;
-  EXPECT_NE(text.find("StartBroker Pod/quickstart-broker-0"), std::string::npos) << text;
+  EXPECT_NE(text.find("Update Pod/quickstart-broker-0"), std::string::npos) << text;
   EXPECT_EQ(Plan(TestCluster(), ConvergedObjects(TestCluster())), "");
 }
 
