@@ -45,7 +45,7 @@ dohle_unit(replicas broker_compact "broker_(replica.*|storage.*)")
 dohle_unit(coordinators compact
   "broker_(assignors|coordinator|share_delivery|transaction_coordinator)")
 dohle_unit(metadata broker_compact "broker_(authorizer|controller|metadata|raft)")
-dohle_unit(archive broker_compact "broker_archive_.*" broker_link_copy)
+dohle_unit(archive broker_compact "broker_archive_.*" broker_link_copy link_broker_messages)
 dohle_unit(server broker_compact
   "broker_(adapters|dead_letters|handlers|monitoring|network|node|participant|quotas|share_fetch)")
 dohle_unit(resources operator k8s "operator_(api|pki|reflector|resources|runtime)")

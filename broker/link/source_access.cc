@@ -11,6 +11,7 @@
 #include "lib/env/lane.h"
 #include "lib/env/run_on.h"
 #include "lib/kafka/link_properties.h"
+#include "lib/link/broker_messages.h"
 
 namespace dohle::link {
 namespace {
@@ -46,7 +47,7 @@ std::optional<Mirror> MirrorOf(const metadata::MetadataImage& image, std::string
   const metadata::ConfigMap& settings = image.configs.Topic(topic);
   const auto found = settings.find(kafka::kLinkSourceProperty);
   if (found == settings.end()) return std::nullopt;
-  std::optional<Mirror> mirror = Parse<Mirror>(found->second);
+  std::optional<Mirror> mirror = ParseMirror(found->second);
   if (mirror && mirror->phase >= Phase::kCopying && mirror->phase <= Phase::kFailingOver) return mirror;
   mirror = Mirror{};
   mirror->stopped =

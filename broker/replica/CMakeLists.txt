@@ -15,7 +15,7 @@ dohle_library(broker_replica
        repair/log_scrubber.cc repair/log_verification.cc repair/peer_reader.cc repair/replica_repairer.cc
        repair/peer_survey.cc
        tiered/local_copies.cc tiered/starting_state.cc tiered/tiered_log.cc
-  DEPS broker_metadata broker_storage broker_storage_set_aside kafka_client link_messages env)
+  DEPS broker_metadata broker_storage broker_storage_set_aside kafka_client link_broker_messages env)
 
 dohle_test(broker_replica_test
   SRCS closing_logs_test.cc log_compactor_test.cc log_directories_test.cc log_maintenance_test.cc

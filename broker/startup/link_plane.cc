@@ -9,6 +9,7 @@
 #include "broker/server/node/auto_topic_creation.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/internal_topics.h"
+#include "lib/link/broker_messages.h"
 
 namespace dohle {
 namespace {
@@ -116,7 +117,7 @@ env::Task<void> LinkPlane::ReportLoop(env::RunningTasks::Hold) {
     report.broker = config_.node_id.value();
     report.topics = co_await copier_.Report();
     report.offsets = importer_.Report();
-    const StatusOr<std::string> response = co_await reports_.Send(link::Encode(report));
+    const StatusOr<std::string> response = co_await reports_.Send(link::EncodeReport(report));
     if (response.ok()) copier_.OnReported(report.topics);
     if (absl::IsUnimplemented(response.status()))
       log::LimitedWarning("link", "The active controller refuses the reports. {}",
@@ -130,7 +131,7 @@ env::Task<void> LinkPlane::ReportLoop(env::RunningTasks::Hold) {
 env::Task<StatusOr<std::string>> LinkPlane::Serve(server::PrivateCall call) {
   const env::RunningTasks::Hold running = running_.Take();
   if (call.api == kafka::PrivateApi::kLinkReport) {
-    std::optional<link::BrokerReport> report = link::Parse<link::BrokerReport>(call.body);
+    std::optional<link::BrokerReport> report = link::ParseReport(call.body);
     if (!report) co_return absl::InvalidArgumentError("The report about the link is malformed.");
     DOHLE_CO_RETURN_IF_ERROR(co_await controller_.Receive(*std::move(report)));
     co_return std::string(controller_.pending() ? kPendingResponse : "stored");

@@ -16,17 +16,8 @@ std::string_view NameIn(std::span<const std::string_view> names, Enum value) {
 }  // namespace
 
 DOHLE_JSON_MEMBERS(Problem, reason, topic, partition, message)
-DOHLE_JSON_MEMBERS(Mirror, cluster_id, topic_id, phase, step, complete_ms, missed_offsets, stopped, grown_ms,
-                   grown_from, imported_groups)
 DOHLE_JSON_MEMBERS(Promotion, cluster_id, topic_id, time_ms, failover, end_offsets, missed_offsets)
-DOHLE_JSON_TUPLE(LedPartition, partition, leader_epoch)
-DOHLE_JSON_TUPLE(Skip, partition, first_offset, end_offset)
-DOHLE_JSON_MEMBERS(CopyReport, topic_id, step, partitions, end_offsets, lag_records, current, behind_ms,
-                   quiet_ms, open_transactions, ended, skips, problems)
 DOHLE_JSON_MEMBERS(GroupStatus, name, state, active_on_source)
-DOHLE_JSON_MEMBERS(TopicImport, topic_id, step, blocker, imported_groups)
-DOHLE_JSON_MEMBERS(ImportReport, shards, topics, groups, group_count, problems)
-DOHLE_JSON_MEMBERS(BrokerReport, broker, topics, offsets)
 DOHLE_JSON_MEMBERS(Request, operation, topics)
 DOHLE_JSON_MEMBERS(TopicStatus, name, phase, partitions, lag_records, lag_ms, last_known_lag_records,
                    complete_ms, open_transactions, missed_offsets, blockers, warnings, promotion)
@@ -64,14 +55,10 @@ std::optional<Message> Parse(std::string_view text) {
   return json_members::Parse<Message>(text);
 }
 
-template std::string Encode(const Mirror&);
 template std::string Encode(const Promotion&);
-template std::string Encode(const BrokerReport&);
 template std::string Encode(const Request&);
 template std::string Encode(const LinkStatus&);
-template std::optional<Mirror> Parse(std::string_view);
 template std::optional<Promotion> Parse(std::string_view);
-template std::optional<BrokerReport> Parse(std::string_view);
 template std::optional<Request> Parse(std::string_view);
 template std::optional<LinkStatus> Parse(std::string_view);
 

@@ -2,7 +2,8 @@
 // tools and the operator inspect and promote topics. A *mirror* is a read-only topic that the link copies from the
 // *source* cluster.
 //
-// The messages are encoded as lib/base/json_members.h describes, so the two sides may have different versions.
+// broker_messages.h encodes the messages that only the nodes read. The programs also print the others, which are
+// therefore encoded as lib/base/json_members.h describes. Either way, the two sides may have different versions.
 // Enumerators are numbers, so new ones must be appended. Times are Unix milliseconds, and -1 means unknown. The
 // functions are pure.
 #pragma once
@@ -71,8 +72,8 @@ struct Mirror {
   std::string cluster_id;
   TopicId topic_id;  // The id in the source. It is zero if the source has no topic ids.
   Phase phase = Phase::kCopying;
-  int64_t step =
-      0;  // It grows with each change of the phase. A report counts only for the step that it names.
+  // It grows with each change of the phase. A report counts only for the step that it names.
+  int64_t step = 0;
   // Every record that the source had at this time has arrived. It begins as the time of the mirror's creation, and
   // is renewed only for compacted topics, whenever it is older than a quarter of delete.retention.ms.
   int64_t complete_ms = -1;
@@ -105,6 +106,8 @@ struct Promotion {
 struct LedPartition {
   int32_t partition = 0;
   int32_t leader_epoch = -1;
+
+  friend bool operator==(const LedPartition&, const LedPartition&) = default;
 };
 
 // Offsets that the source had deleted before they were copied. The end is exclusive.
@@ -112,6 +115,8 @@ struct Skip {
   int32_t partition = 0;
   int64_t first_offset = 0;
   int64_t end_offset = 0;
+
+  friend bool operator==(const Skip&, const Skip&) = default;
 };
 
 // The state of the partitions of one mirror that a broker leads. The figures cover all of `partitions`.
@@ -130,6 +135,8 @@ struct CopyReport {
   bool ended = false;  // True in kFailingOver, once no transaction is open and the whole log is replicated.
   std::vector<Skip> skips;        // They are repeated until a report has succeeded.
   std::vector<Problem> problems;  // It has at most a few for each reason.
+
+  friend bool operator==(const CopyReport&, const CopyReport&) = default;
 };
 
 struct GroupStatus {
@@ -143,6 +150,8 @@ struct GroupStatus {
   std::string name;
   State state = State::kCopied;
   bool active_on_source = false;  // True if it has members there.
+
+  friend bool operator==(const GroupStatus&, const GroupStatus&) = default;
 };
 
 // Returns a name such as "Copied".
@@ -158,6 +167,8 @@ struct TopicImport {
   std::string blocker;
   // If no group lacks an offset that the source has, this is the CRC-32C of dohle.link.groups.
   int64_t imported_groups = -1;
+
+  friend bool operator==(const TopicImport&, const TopicImport&) = default;
 };
 
 // The state of the groups that a broker coordinates.
@@ -167,6 +178,8 @@ struct ImportReport {
   std::vector<GroupStatus> groups;  // It has at most kMaxListedGroups entries.
   int32_t group_count = 0;
   std::vector<Problem> problems;
+
+  friend bool operator==(const ImportReport&, const ImportReport&) = default;
 };
 inline constexpr size_t kMaxListedGroups = 1000;
 
@@ -175,6 +188,8 @@ struct BrokerReport {
   int32_t broker = -1;
   std::vector<CopyReport> topics;
   ImportReport offsets;
+
+  friend bool operator==(const BrokerReport&, const BrokerReport&) = default;
 };
 
 // ---- Requests of tools and of the operator
@@ -224,7 +239,7 @@ struct LinkStatus {
   std::string topics_pattern, exclude_pattern;
 };
 
-// These exist for Mirror, Promotion, BrokerReport, Request and LinkStatus. Parse() is safe for untrusted input, and
+// These exist for Promotion, Request and LinkStatus. Parse() is safe for untrusted input, and
 // returns nothing if `text` is malformed. An enumerator may be unknown.
 template <typename Message>
 std::string Encode(const Message& message);

@@ -17,6 +17,7 @@
 #include "lib/base/parse_number.h"
 #include "lib/kafka/format_feature.h"
 #include "lib/kafka/link_properties.h"
+#include "lib/link/broker_messages.h"
 
 namespace dohle::link {
 namespace {
@@ -33,7 +34,7 @@ metadata::VersionedRecord TopicSettingRecord(const std::string& topic, std::stri
 
 metadata::VersionedRecord MirrorRecord(const std::string& topic, const Mirror& mirror) {
   DOHLE_CHECK(mirror.phase <= Phase::kFailingOver);
-  return TopicSettingRecord(topic, kafka::kLinkSourceProperty, Encode(mirror));
+  return TopicSettingRecord(topic, kafka::kLinkSourceProperty, EncodeMirror(mirror));
 }
 
 // Adds `topic` to PromotedTopics(), or removes it if there is no `cluster_id`.

@@ -17,6 +17,7 @@ namespace {
 
 constexpr int64_t kListingIntervalMs = 5'000, kListingRetryMs = 1'000, kMinListingPauseMs = 200;
 constexpr int64_t kMaxFirstListingWaitMs = 15'000;
+constexpr int64_t kMinAdvancePauseMs = 900, kAdvancePausePerMirrorMs = 2;
 
 Problem CannotFollow(const std::string& topic, std::string_view cause) {
   return {
@@ -262,7 +263,10 @@ env::Task<void> LinkController::AdvanceLoop(env::RunningTasks::Hold) {
     if (!due.empty()) (void)co_await components_.runner.Write(std::move(decide));
     // The pause lets the reports of many brokers share a round.
     const bool stopped = co_await stop_.SleepFor(absl::Milliseconds(100));
-    if (!stopped) co_await advance_now_.WaitFor(absl::Milliseconds(900));
+    // Without a promotion or a failover, nothing is urgent, and a round takes time for every mirror.
+    const int64_t pause_ms = std::clamp(pending ? 0 : kAdvancePausePerMirrorMs * std::ssize(names),
+                                        kMinAdvancePauseMs, kListingIntervalMs);
+    if (!stopped) co_await advance_now_.WaitFor(absl::Milliseconds(pause_ms));
   }
   advancing_ = false;
 }

@@ -8,7 +8,7 @@
 #include "lib/base/log.h"
 #include "lib/base/rule.h"
 #include "lib/kafka/internal_topics.h"
-#include "lib/link/messages.h"
+#include "lib/link/broker_messages.h"
 
 namespace dohle::replica {
 namespace {
@@ -25,7 +25,7 @@ Status ClaimSpaceForFetched(const LocalLog& local, std::span<const char> bytes) 
     if (spare.ok()) return spare;
     // The followers of a mirror normally stop early when the disk fills up. During a failover, they may use
     // as much space as other followers, because the failover waits for them and the log no longer grows.
-    const auto mirror = link::Parse<link::Mirror>(local.log().config().dohle_link_source);
+    const auto mirror = link::ParseMirror(local.log().config().dohle_link_source);
     if (!mirror || mirror->phase != link::Phase::kFailingOver) return spare;
   }
   Status claimed = local.ClaimSpace(storage::SpaceUse::kReplication, bytes.size());

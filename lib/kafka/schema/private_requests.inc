@@ -6,8 +6,8 @@
 //   advice      The error that the sender gets if the active controller does not serve the request.
 //
 // Describe the body of a new request in a file dohle_*.schema. The catalog and the rounds instead use the journal's
-// codec, because they consist of its types. The backup and the link use JSON, because they consist of types that the
-// metadata stores and the programs print as JSON.
+// codec, because they consist of its types. The backup and the clients' request about the link use JSON, because they
+// consist of types that the programs print as JSON.
 //
 // A later release may add fields, but it must accept a body without them. If ignoring a new field would change the
 // meaning of a request, that release must use a new version of the body or a new key.
@@ -32,11 +32,12 @@ DOHLE_PRIVATE_REQUEST(kLosses, 3, kFromNode, kClusterAction,
 DOHLE_PRIVATE_REQUEST(kKeyOrder, 4, kFromNode, kClusterAction,
                       "It cannot keep the order of keys. Run a current version of Dohle on all controllers.")
 
-// Sends a link::BrokerReport (lib/link/messages.h), and returns an arbitrary text once its skips are stored.
+// Sends a DohleLinkReport, and returns an arbitrary text once its skips are stored.
 DOHLE_PRIVATE_REQUEST(kLinkReport, 5, kFromNode, kClusterAction,
                       "It has no link. Run a current version of Dohle on all controllers.")
 
-// Sends a link::Request, and returns a link::LinkStatus. All operations but kStatus additionally need ALTER.
+// Sends a link::Request, and returns a link::LinkStatus (lib/link/messages.h). All operations but kStatus additionally
+// need ALTER.
 DOHLE_PRIVATE_REQUEST(kLink, 6, kFromClient, kDescribe,
                       "The active controller has no link. Run a current version of Dohle on all nodes.")
 
