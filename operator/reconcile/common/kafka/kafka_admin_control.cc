@@ -25,6 +25,8 @@ constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
 // The timeout for the requests of ConfirmQuorum(). It is longer than a quorum needs to replace a frozen
 // leader.
 constexpr absl::Duration kQuorumTimeout = absl::Seconds(7);
+// A broker that has not caught up with the metadata for this long may not describe the cluster.
+constexpr int64_t kMaxMetadataAgeMs = 5'000;
 
 // Returns true if fetching a setting of a topic has failed and must be retried. Two errors do not count. If
 // the topic was deleted, its settings no longer matter. If the operator lacks the permission, a retry would
@@ -217,6 +219,34 @@ env::Task<void> AskLeadersWithoutLog(client::ClusterClient& cluster, const Topol
   co_await env::ForEachBounded(topology.brokers.size(), kConcurrentLeaders, ask);
 }
 
+// Returns the broker that must describe the cluster, or nothing if any broker may. A broker can keep serving
+// although it no longer copies the metadata, for example because its disk is full. Its description would then
+// show brokers as fenced that have long returned. Only the leader of the quorum knows which brokers are behind.
+std::optional<NodeId> FindCurrentBroker(const client::ClusterDescription& cluster,
+                                        const client::QuorumDescription& quorum) {
+  std::map<NodeId, int64_t> caught_up_ms;
+  int64_t now_ms = -1;  // This is the time on the leader's clock.
+  for (const auto* replicas : {&quorum.voters, &quorum.observers}) {
+    for (const client::QuorumReplica& replica : *replicas) {
+      // A broker whose volume was replaced can be listed twice.
+      caught_up_ms[replica.id] = std::max(caught_up_ms[replica.id], replica.last_caught_up_ms);
+      now_ms = std::max(now_ms, replica.last_caught_up_ms);
+    }
+  }
+  const client::BrokerDescription* current = nullptr;
+  bool any_is_behind = false;
+  for (const client::BrokerDescription& broker : cluster.brokers) {
+    const auto found = caught_up_ms.find(broker.id);
+    if (found == caught_up_ms.end()) continue;
+    if (now_ms - found->second > kMaxMetadataAgeMs) {
+      any_is_behind |= !broker.fenced;
+    } else if (current == nullptr || (current->fenced && !broker.fenced)) {
+      current = &broker;
+    }
+  }
+  return any_is_behind && current != nullptr ? std::optional(current->id) : std::nullopt;
+}
+
 }  // namespace
 
 Topology TopologyOf(const client::ClusterDescription& cluster,
@@ -265,10 +295,17 @@ Topology TopologyOf(const client::ClusterDescription& cluster,
 
 env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap) {
   DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> kafka, clusters_.Get(bootstrap));
-  DOHLE_CO_ASSIGN_OR_RETURN(const auto description, co_await kafka->cluster_admin.DescribeCluster());
+  DOHLE_CO_ASSIGN_OR_RETURN(auto description, co_await kafka->cluster_admin.DescribeCluster());
   DOHLE_CO_ASSIGN_OR_RETURN(const auto quorum, co_await DescribeLedQuorum(kafka->cluster_admin));
+  const std::optional<NodeId> current = FindCurrentBroker(description, quorum);
+  const client::Route source = current ? client::Route::Broker(*current) : client::Route::Any();
+  if (current) {
+    client::ClusterAdmin current_admin(kafka->client, source);
+    DOHLE_CO_ASSIGN_OR_RETURN(description, co_await current_admin.DescribeCluster());
+  }
+  client::TopicAdmin topic_admin(kafka->client, source);
   DOHLE_CO_ASSIGN_OR_RETURN(const auto reassignments, co_await kafka->cluster_admin.ListReassignments());
-  DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await kafka->admin.ListTopics());
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await topic_admin.ListTopics());
   // Log directory sizes are optional. The rest of the topology is valid without them.
   const client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
   Topology topology = TopologyOf(description, topics, reassignments, quorum, dirs);
@@ -277,7 +314,7 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
   const std::vector<bool> lacking = FindLeadersWithoutLog(topology);
   if (std::ranges::count(lacking, true) > 0) {
     DOHLE_CO_ASSIGN_OR_RETURN(const auto later_moves, co_await kafka->cluster_admin.ListReassignments());
-    DOHLE_CO_ASSIGN_OR_RETURN(auto later_topics, co_await kafka->admin.ListTopics());
+    DOHLE_CO_ASSIGN_OR_RETURN(auto later_topics, co_await topic_admin.ListTopics());
     topology = TopologyOf(description, later_topics, later_moves, quorum, dirs);
     // The broker that lists the topics can learn of a move later than the former leader.
     co_await AskLeadersWithoutLog(kafka->client, topology, &later_topics);
