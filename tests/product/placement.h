@@ -18,6 +18,22 @@ struct Placement {
     int32_t min_in_sync = 1;  // The effective min.insync.replicas.
   };
 
+  // Returns the brokers that have replicas.
+  std::set<NodeId> brokers() const {
+    std::set<NodeId> ids;
+    for (const auto& [name, partition] : partitions)
+      ids.insert(partition.replicas.begin(), partition.replicas.end());
+    return ids;
+  }
+  // Returns whether the quorum or a partition needs `node` even while all other nodes are healthy.
+  bool NeverSpares(NodeId node) const {
+    if (voters.contains(node) && voters.size() <= 2) return true;
+    for (const auto& [name, partition] : partitions) {
+      if (partition.replicas.contains(node) && partition.min_in_sync >= partition.established) return true;
+    }
+    return false;
+  }
+
   int64_t metadata_offset = -1;                 // It is -1 if no node has any metadata.
   std::map<std::string, Partition> partitions;  // The keys are the names of the logs, such as "orders-0".
   std::set<NodeId> voters;

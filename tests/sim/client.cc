@@ -106,6 +106,7 @@ env::Task<StatusOr<env::Endpoint>> Client::LookUpCoordinator(RequestTarget coord
 void Client::Lost(const RequestTarget& request_target, const ConnectionPtr& connection, const Status& error) {
   log::Debug("sim", "A request of {} has failed: {}", id_, Message(error));
   std::erase_if(connections_, [&](const auto& entry) { return entry.second == connection; });
+  has_lost_connection_ = true;
   Forget(request_target);
   if (request_target == RequestTarget::Any()) ++next_;
 }
@@ -116,7 +117,9 @@ void Client::Disconnect() {
 }
 
 bool Client::DropClosedConnections() {
-  return std::erase_if(connections_, [](const auto& entry) { return entry.second->closed(); }) > 0;
+  const bool any_closed =
+      std::erase_if(connections_, [](const auto& entry) { return entry.second->closed(); }) > 0;
+  return std::exchange(has_lost_connection_, false) || any_closed;
 }
 
 }  // namespace dohle::sim

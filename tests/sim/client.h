@@ -68,7 +68,8 @@ class Client {
   // Discards the cached address of the target, so that the next request looks it up again.
   void Forget(const RequestTarget& request_target) { known_.erase(request_target); }
   void Disconnect();
-  // Discards the connections that have been closed, and returns whether there were any.
+  // Discards the connections that have been closed. Returns whether there were any, or whether a request has lost its
+  // connection since the previous call. A real client refreshes its metadata in both cases.
   bool DropClosedConnections();
   // Asks any broker for the address of the target, which must be a coordinator. The first such request
   // creates the coordinator's topic. Returns kUnavailable if there is no coordinator yet.
@@ -100,6 +101,7 @@ class Client {
   size_t next_ = 0;  // The broker that serves RequestTarget::Any(), modulo the size of `brokers_`.
   std::map<std::string, ConnectionPtr> connections_;  // The key is the endpoint as text.
   std::map<RequestTarget, env::Endpoint> known_;
+  bool has_lost_connection_ = false;
 };
 
 }  // namespace dohle::sim

@@ -386,16 +386,23 @@ void Observer::ObserveCluster() {
 }
 
 void Observer::OnChange(const Object& before, const Object& after) {
-  if (after != nullptr || history_.statuses.empty() || k8s::FindString(*before, "kind") != "Pod" ||
-      !IsPartOf(k8s::NameOf(*before).name, "main"))
-    return;
+  if (after != nullptr || history_.statuses.empty()) return;
+  const std::string name = k8s::NameOf(*before).name;
+  const std::string kind = k8s::FindString(*before, "kind");
+  // A Service that a user deletes returns with another address, while clients keep the old one in their DNS caches.
+  // They need that address again only if none of the brokers responds.
+  if (kind == "Service" && name == "main-bootstrap" && model_.placement().brokers().size() == 1)
+    history_.disturbances.push_back({NowMs()});
+  if (kind != "Pod" || !IsPartOf(name, "main")) return;
   StatusSample sample = history_.statuses.back();
   sample.at_ms = NowMs();
   sample.busy = true;
   history_.statuses.push_back(sample);
-  // Only the operator creates a Pod again, so its crash does affect the clients of a broker that a drain evicts.
+  // Only the operator creates a Pod again, so its crash does affect the clients of a broker that a drain evicts, and
+  // those of a node that the cluster cannot spare.
   const Object node = world_.Get("Node", std::string(k8s::FindString(*before, "spec.nodeName")));
-  if (NowMs() < operator_back_ms_ && node != nullptr && k8s::FindBool(*node, "spec.unschedulable", false))
+  const bool is_evicted = node != nullptr && k8s::FindBool(*node, "spec.unschedulable", false);
+  if (NowMs() < operator_back_ms_ && (is_evicted || model_.placement().NeverSpares(NodeOfName(name))))
     history_.disturbances.push_back({NowMs(), kNever, /*silences_operator=*/true});
 }
 

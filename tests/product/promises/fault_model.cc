@@ -25,11 +25,6 @@ bool HitsSomeFiles(FaultKind kind) {
   return kind == FaultKind::kRemoveFiles || kind == FaultKind::kCorruptFiles;
 }
 
-// Returns the node of a name such as "main-broker-2" or "data-main-2".
-NodeId NodeOfName(std::string_view name) {
-  return NodeId(ParseNumber<int32_t>(name.substr(name.rfind('-') + 1)).value_or(kNoNode.value()));
-}
-
 // Returns the directories of the logs that have a file matching `pattern`. A file beside these directories, such as a
 // checkpoint, concerns all of them.
 std::set<std::string> LogsMatching(env::SimDisk& disk, const std::string& pattern) {
@@ -48,6 +43,10 @@ std::set<std::string> LogsMatching(env::SimDisk& disk, const std::string& patter
 }
 
 }  // namespace
+
+NodeId NodeOfName(std::string_view name) {
+  return NodeId(ParseNumber<int32_t>(name.substr(name.rfind('-') + 1)).value_or(kNoNode.value()));
+}
 
 std::string_view NameOf(Tier tier) {
   return tier == Tier::kFirst ? "first" : tier == Tier::kUnflushed ? "unflushed" : "second";

@@ -49,6 +49,9 @@ std::optional<std::string> FindPartitionThatNeeds(NodeId id, const Placement& pl
 // Returns a partition that has a leader, but too few in-sync replicas for writes with acks=all. The function is pure.
 std::optional<std::string> FindUnwritablePartition(const Placement& placement);
 
+// Returns the node of a name such as "main-broker-2" or "data-main-2".
+NodeId NodeOfName(std::string_view name);
+
 // Follows the faults and the placement of the Cluster "main". It fails the scenario if the operator stops a broker
 // without which a partition cannot stay writable, even while a fault is in effect.
 class FaultModel {

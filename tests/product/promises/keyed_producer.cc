@@ -56,7 +56,11 @@ env::Task<void> KeyedProducer::KeepMetadata() {
     co_await env::Sleep(kJavaRetryBackoff.initial);
     if (frozen_) continue;
     outdated_ |= metadata_.DropClosedConnections();
-    outdated_ |= client_.DropClosedConnections();
+    // A real producer has only one connection to each broker, so the one for its metadata is lost too.
+    if (client_.DropClosedConnections() || (transactions_ && transactions_->DropClosedConnections())) {
+      metadata_.Disconnect();
+      outdated_ = true;
+    }
     if (!std::exchange(outdated_, false) && client_.wall_ms() - refreshed_ms < kMetadataMaxAgeMs) continue;
     const StatusOr<TopicShape> shape = co_await LookUpTopic(&metadata_, topic_);
     if (!shape.ok()) {
@@ -137,7 +141,7 @@ env::Task<void> KeyedProducer::Drain(int32_t index) {
 env::Task<void> KeyedProducer::Transact() {
   const sim::TransactionalOptions options{
       .transactional_id = client_.id(), .duplicates = false, .software_name = kJavaSoftwareName};
-  sim::TransactionalProducer producer(context_, options);
+  sim::TransactionalProducer& producer = transactions_.emplace(context_, options);
   while (!context_.control.stopping) {
     Wait* wait = journal_.BeginWait("the transactions of " + client_.id());
     const bool begun = co_await producer.Begin();

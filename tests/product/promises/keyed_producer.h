@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,7 @@ class KeyedProducer {
   sim::Client metadata_;
   sim::Client client_;
   IdempotentWriter writer_;
+  std::optional<sim::TransactionalProducer> transactions_;  // Transact() creates it.
   std::vector<std::string> keys_;
   size_t next_key_ = 0;
   int burst_ = 1;

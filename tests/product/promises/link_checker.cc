@@ -194,9 +194,11 @@ void LinkChecker::CheckMissingRecords(const Comparison& pair, int64_t end) {
     if (offset >= end) break;
     if (pair.mirror.records.contains(offset)) continue;
     // The source's start offset can fall when its leader changes, and a promoted topic has its own retention.
-    if (offset < pair.mirror.start && HasExpired(pair, record) &&
-        (!pair.settled || PromotionBy(pair.partition.topic, pair.source.read_ms)))
+    const link::Promotion* promotion = PromotionBy(pair.partition.topic, pair.source.read_ms);
+    if (offset < pair.mirror.start && HasExpired(pair, record) && (!pair.settled || promotion != nullptr))
       continue;
+    // Once retention has removed all copied records, `end` also covers offsets that were written after a failover.
+    if (promotion != nullptr && promotion->failover && record.timestamp_ms > promotion->time_ms) continue;
     if (compacted && (record.tombstone || !pair.source.committed.contains(offset) ||
                       IsSuperseded(pair.source, offset, record.key)))
       continue;

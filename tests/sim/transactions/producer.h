@@ -62,6 +62,9 @@ class TransactionalProducer {
   // Forgets the transaction and the producer id, as a restarted process does.
   void Abandon();
 
+  // See Client::DropClosedConnections(). It may be called while another coroutine runs.
+  bool DropClosedConnections() { return client_.DropClosedConnections(); }
+
   bool version2() const { return options_.version2; }
   // Returns the index of the latest transaction in the history.
   int transaction_number() const { return number_; }
