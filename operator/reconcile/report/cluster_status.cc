@@ -203,6 +203,14 @@ bool Converged(const ClusterObservation& s) {
          (!pending || s.cluster->spec.paused);
 }
 
+// Returns true if the start of a new or resumed cluster is complete. A cluster that was hibernated during a
+// drain or a replacement of volumes continues that work afterwards, which can take hours.
+bool HasStarted(const ClusterObservation& s) {
+  const bool has_long_work = !s.membership.leaving.empty() || s.membership.broker_replacement.node ||
+                             s.membership.controller_replacement.node || !s.stalled.empty();
+  return Converged(s) || (has_long_work && s.all_ready() && s.observe_status.ok());
+}
+
 // Ready means that clients can use the cluster, whatever the operator is doing to it.
 ConditionValue Ready(const ClusterObservation& s, const Diagnosis& diagnosis, const ConditionValue& degraded,
                      const ConditionValue& progressing) {
@@ -213,7 +221,7 @@ ConditionValue Ready(const ClusterObservation& s, const Diagnosis& diagnosis, co
   if (s.restore.in_progress() && !degraded.is_true()) return {false, kReasonRestoring, s.restore.message};
   if (s.restore.in_progress()) return {false, degraded.reason, degraded.message};
   // A script that waits for a new cluster expects to find all of its brokers.
-  if (s.starting && !degraded.is_true() && !(Converged(s) && outage == nullptr))
+  if (s.starting && !degraded.is_true() && !(HasStarted(s) && outage == nullptr))
     return {false, kReasonStarting, progressing.message};
   const auto not_ready = [&](std::string_view reason, const std::string& message) {
     return degraded.is_true() ? ConditionValue{false, degraded.reason, degraded.message}
