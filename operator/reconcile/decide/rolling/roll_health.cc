@@ -22,8 +22,10 @@ std::string RollHealthMonitor::Observe(const RollHealth& health) {
     return fmt::format("the cluster has had {} without a leader for {}",
                        CountText(health.leaderless, "partition"), RoughDuration(ms));
   if (health.canary_failing_ms >= kCanaryMs) {
-    return fmt::format("the canary (a test write and read) has failed for {}: {}",
-                       RoughDuration(health.canary_failing_ms), health.canary_error);
+    return fmt::format(
+        "the canary (a test write and read) has failed for {}: {}; if only the pending restarts can "
+        "repair that, set spec.roll.canary to false until they are done",
+        RoughDuration(health.canary_failing_ms), health.canary_error);
   }
   return "";
 }

@@ -41,7 +41,10 @@ TEST_F(RollHealthMonitorTest, HoldsWhenCanaryFails) {
   health_.canary_failing_ms = 9'000;
   EXPECT_EQ(After(1), "");
   health_.canary_failing_ms = 12'000;
-  EXPECT_EQ(After(1), "the canary (a test write and read) has failed for 10 s: NOT_ENOUGH_REPLICAS");
+  EXPECT_EQ(After(1),
+            "the canary (a test write and read) has failed for 10 s: NOT_ENOUGH_REPLICAS; if only the "
+            "pending restarts "
+            "can repair that, set spec.roll.canary to false until they are done");
 }
 
 TEST_F(RollHealthMonitorTest, ResetsTimersForNewRoll) {
