@@ -184,6 +184,11 @@ void Administrator::RepairDamage(const api::ClusterStatus& status, std::string_v
       Try(fmt::format("annotate PersistentVolumeClaim/{} dohle.dev/last-copy-",
                       k8s::FindString(*claim, "metadata.name")));
   }
+  // The status shows that a node still uses a bucket that the spec no longer names.
+  const api::Condition* bucket = api::FindCondition(status.conditions, "ObjectStorageReady");
+  if (Mentions(advice, "set spec.roll.canary to false") && bucket != nullptr &&
+      bucket->reason == "WrongBucket")
+    TryPatch("roll: {canary: false}");
   const std::string restart = fmt::format("`kubectl dohle restart {} ", name_);
   const bool needs_restart = Mentions(advice, "no other broker") ||
                              Mentions(advice, "the only copy of the metadata") ||
@@ -261,6 +266,8 @@ Status Administrator::RecreateCluster() {
 Status Administrator::ReplaceCluster() {
   stop_applications_();
   world_.Note("The administrator follows the advice.");
+  // The status may have appeared less than a second ago, in which case it has not been sampled yet.
+  history_.statuses.push_back({.at_ms = env_.clock.WallTimeMs(), .all_volumes_lost = true});
   k8s::Json spec;
   DOHLE_RETURN_IF_ERROR(DeleteCluster(&spec));
   for (const Object& claim : Owned("PersistentVolumeClaim"))

@@ -47,6 +47,10 @@ void BucketDamage::AfterFault(const Copies& volumes, int64_t now_ms) {
   has_occurred_ = true;
   // A refill or a restore that is still to come may need one of the objects.
   for (Destruction& earlier : history_.destructions) earlier.point_ms = 0;
+  // A replica may have verified a chunk just before the fault, and its slow disk then delays the deletion.
+  const bool has_slow_disk = std::ranges::any_of(world_.faults(), [](const FaultRecord& record) {
+    return record.fault.kind == FaultKind::kSlowDisk && !record.ended;
+  });
   const std::map<std::string, std::string>& objects = world_.bucket().objects();
   for (const auto& [key, content] : before_fault_) {
     if (const auto now = objects.find(key); now != objects.end() && now->second == content) continue;
@@ -61,7 +65,7 @@ void BucketDamage::AfterFault(const Copies& volumes, int64_t now_ms) {
         const auto range = chunk->ranges.find(log.first);
         return range != chunk->ranges.end() && log.second.first > range->second.first;
       };
-      if (std::ranges::none_of(volumes.ranges, has_dropped)) replaceable_.insert(key);
+      if (!has_slow_disk && std::ranges::none_of(volumes.ranges, has_dropped)) replaceable_.insert(key);
       continue;
     }
     replaceable_.erase(key);

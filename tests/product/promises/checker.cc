@@ -212,6 +212,9 @@ bool Checker::IsReported(const Destruction& cause, const TopicPartition& partiti
   const bool listed = std::ranges::any_of(h_.reported_losses, [&](const TopicPartition& lost) {
     return lost == partition || (kafka::IsInternalTopic(lost.topic) && cause.first_offsets.contains(lost));
   });
+  // A status is sampled only when it changes. One that already reports the loss of all volumes has no reason to.
+  const auto later = std::ranges::upper_bound(h_.statuses, cause.at_ms, {}, &StatusSample::at_ms);
+  if (later != h_.statuses.begin() && std::prev(later)->all_volumes_lost) return true;
   return std::ranges::any_of(h_.statuses, [&](const StatusSample& status) {
     return cause.at_ms <= status.at_ms && status.at_ms <= deadline_ms &&
            (status.all_volumes_lost || (status.records_lost && listed));
@@ -353,6 +356,13 @@ bool Checker::CheckDeliveries(const std::string& name, const Group& group) {
     }
     const Destruction* cause = nullptr;
     if (received != group.received_ms.end()) {
+      // The brokers cannot serve remote records while the user directs them to another bucket, and a group reads
+      // the newer records only after those.
+      const bool lacks_bucket = std::ranges::any_of(h_.wrong_buckets, [&](const Disturbance& wrong) {
+        return h_.topics.at(group.topic).tiered && wrong.from_ms <= received->second &&
+               ready_ms <= wrong.until_ms;
+      });
+      if (lacks_bucket) continue;
       CheckWait({fmt::format("the group {} in {}", name, ToString(partition)), ready_ms, received->second});
     } else if (ExcuseOf(write, h_.ended_ms, &cause) || MayBeCleanedUp(write, ready_ms + kMaxPauseMs)) {
       continue;  // The scans judge the losses.
@@ -430,7 +440,11 @@ void Checker::CheckWait(const Wait& wait) {
 }
 
 void Checker::CheckFailure(const Failure& failure) {
+  constexpr int64_t kMaxRetryPauseMs = 2000;
   if (IsDisturbed(failure.at_ms, failure.at_ms)) return;
+  // A producer can miss a growth while it waits on a connection that a fault has ended. Its records are then late.
+  const bool has_waited = TimeoutAfterFaultMs(failure.at_ms - kMaxRetryPauseMs, failure.at_ms) > 0;
+  if (failure.error == kafka::ErrorCode::kInvalidRecord && has_waited) return;
   // A healthy Cluster may not have found the damage yet. The last scan demands that it is repaired.
   if (failure.error == kafka::ErrorCode::kCorruptMessage && h_.first_corruption_ms <= failure.at_ms) return;
   const bool follows_listed_loss = std::ranges::any_of(h_.destructions, [&](const Destruction& destruction) {

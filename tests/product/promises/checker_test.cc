@@ -355,6 +355,16 @@ TEST_F(PromiseCheckerTest, APowerCutExcusesOneRequestTimeout) {
   EXPECT_EQ(Verdict(), "A client has paused without a fault");
 }
 
+TEST_F(PromiseCheckerTest, AWrongBucketExcusesOnlyTheGroupsOfTieredTopics) {
+  h_.groups["readers"].received_ms[{0, 0}] = 10'001 + kMaxPauseMs;
+  h_.wrong_buckets.push_back({15'000});
+  EXPECT_EQ(Verdict(), "A client has paused without a fault");
+  h_.topics["orders"].tiered = true;
+  EXPECT_EQ(Verdict(), "");
+  h_.wrong_buckets.back() = {5'000, 9'000};
+  EXPECT_EQ(Verdict(), "A client has paused without a fault");
+}
+
 TEST_F(PromiseCheckerTest, ASequenceErrorNeedsAListedLoss) {
   h_.destructions.push_back({.at_ms = 50'000, .first_offsets = {{orders_, 2}}});
   h_.failures.push_back({"an error", 150'000, kafka::ErrorCode::kOutOfOrderSequenceNumber});

@@ -342,6 +342,7 @@ void Observer::ObserveTopic(const std::string& name) {
     if (key == "retention.ms" && Number(value) > 0)
       settings.retention_ms = std::min<int64_t>(settings.retention_ms, Number(value));
     settings.compacted |= key == "cleanup.policy" && value == "compact";
+    settings.tiered |= key == "remote.storage.enable" && value == "true";
   }
   const auto group = history_.groups.find(name);
   if (group == history_.groups.end()) return;
@@ -378,6 +379,9 @@ void Observer::ObserveCluster() {
   for (const api::Condition& condition : status.conditions) {
     if (reading_) administrator_.bucket_damage().FollowAdvice(condition.message);
   }
+  if (cluster && k8s::FindString(*cluster, "spec.objectStorage.url").ends_with("/wrong") &&
+      (history_.wrong_buckets.empty() || history_.wrong_buckets.back().until_ms != kNever))
+    history_.wrong_buckets.push_back({NowMs()});
   // A user who stops the Cluster expects an outage. So does one who breaks a broker on which a topic depends.
   const bool broken = cluster && k8s::FindString(*cluster, "spec.image").ends_with(":broken");
   const bool stopped = !cluster || k8s::FindBool(*cluster, "spec.hibernated", false);
@@ -477,8 +481,9 @@ Status Observer::Recover() {
   }
   DOHLE_RETURN_IF_ERROR(resumed);
   model_.OnHealthy();
-  for (Disturbance& disturbance : history_.disturbances)
-    disturbance.until_ms = std::min(disturbance.until_ms, NowMs());
+  for (std::vector<Disturbance>* list : {&history_.disturbances, &history_.wrong_buckets}) {
+    for (Disturbance& disturbance : *list) disturbance.until_ms = std::min(disturbance.until_ms, NowMs());
+  }
   return OkStatus();
 }
 

@@ -21,6 +21,7 @@ inline constexpr int64_t kNever = INT64_MAX;
 struct TopicSettings {
   int64_t retention_ms = kNever;  // The shortest retention that the topic has ever had.
   bool compacted = false;
+  bool tiered = false;       // True if the topic has ever been tiered.
   int32_t partitions = 0;    // The most partitions that a client has seen.
   int64_t seen_ms = kNever;  // The time at which a client first saw the topic.
 };
@@ -202,6 +203,8 @@ struct History {
   std::deque<Wait> waits;  // A deque keeps the clients' references valid.
   std::vector<Failure> failures;
   std::vector<Disturbance> disturbances;
+  // Each lasts from a mistake in spec.objectStorage.url until the next recovery.
+  std::vector<Disturbance> wrong_buckets;
   std::vector<StatusSample> statuses;  // They are in chronological order.
   std::vector<Destruction> destructions;
   std::set<TopicPartition> reported_losses;  // The partitions that the cluster's list of losses has named.

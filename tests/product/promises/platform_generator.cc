@@ -118,13 +118,17 @@ void DrawDrains(ScenarioEditor editor) {
   // The volume of a dedicated controller cannot leave its zone, which may have only one Node. While the only
   // controller waits for that Node, the cluster has no quorum, and rightly refuses to give up a broker.
   const bool pinned_quorum = editor.Has("three-nodes") && editor.Contains("mode: Dedicated, replicas: 1");
+  // A new broker that a quota refuses uses up the disruption budget, like any other broker that is not ready.
+  const bool refused_broker =
+      editor.Has("quota") && (editor.Contains("{brokers: ") || editor.Contains("maxBrokers"));
+  const bool may_block = pinned_quorum || refused_broker;
   for (auto series = editor.random().Between(1, 2); series > 0; --series) {
     std::string commands;
     const auto first = editor.random().Below(3);
     for (auto drains = editor.random().Below(3) + 1; drains > 0; --drains) {
       // A Pod with a local volume is down until its Node returns, and a topic may have no other replica. A fault can
       // rightly block an eviction.
-      const bool must_finish = !local && !pinned_quorum && editor.Has("no-fault");
+      const bool must_finish = !local && !may_block && editor.Has("no-fault");
       commands += fmt::format("{0}drain node-{1} {2}\nsleep {3}s\ntry uncordon node-{1}\n",
                               must_finish ? "" : "try ", (first + drains) % 3,
                               must_finish ? "10m"
