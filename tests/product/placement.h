@@ -18,13 +18,6 @@ struct Placement {
     int32_t min_in_sync = 1;  // The effective min.insync.replicas.
   };
 
-  // Returns the brokers that have replicas.
-  std::set<NodeId> brokers() const {
-    std::set<NodeId> ids;
-    for (const auto& [name, partition] : partitions)
-      ids.insert(partition.replicas.begin(), partition.replicas.end());
-    return ids;
-  }
   // Returns whether the quorum or a partition needs `node` even while all other nodes are healthy.
   bool NeverSpares(NodeId node) const {
     if (voters.contains(node) && voters.size() <= 2) return true;

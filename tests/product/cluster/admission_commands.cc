@@ -208,6 +208,8 @@ void Admission::OnChange(const Object& before, const Object& after) {
       if (ValueAt(*before, path) != ValueAt(*after, path)) OnRequest();
     }
   }
+  // A drain evicts Pods, which the operator must create again.
+  if (kind == "Node" && after != nullptr && k8s::FindBool(*after, "spec.unschedulable", false)) OnRequest();
   if (before == nullptr && (kind == "Pod" || kind == "PersistentVolumeClaim")) CountCreation(*after);
   if (std::ranges::count(kAdmittedKinds, kind, &k8s::Resource::kind) == 0) return;
   if (after == nullptr) {

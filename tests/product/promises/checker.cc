@@ -214,7 +214,10 @@ bool Checker::IsReported(const Destruction& cause, const TopicPartition& partiti
   });
   // A status is sampled only when it changes. One that already reports the loss of all volumes has no reason to.
   const auto later = std::ranges::upper_bound(h_.statuses, cause.at_ms, {}, &StatusSample::at_ms);
-  if (later != h_.statuses.begin() && std::prev(later)->all_volumes_lost) return true;
+  const auto intervenes = [&](int64_t ms) { return std::prev(later)->at_ms <= ms && ms <= cause.at_ms; };
+  if (later != h_.statuses.begin() && std::prev(later)->all_volumes_lost &&
+      std::ranges::none_of(h_.fresh_starts_ms, intervenes))
+    return true;
   return std::ranges::any_of(h_.statuses, [&](const StatusSample& status) {
     return cause.at_ms <= status.at_ms && status.at_ms <= deadline_ms &&
            (status.all_volumes_lost || (status.records_lost && listed));

@@ -394,9 +394,9 @@ void Observer::OnChange(const Object& before, const Object& after) {
   const std::string name = k8s::NameOf(*before).name;
   const std::string kind = k8s::FindString(*before, "kind");
   // A Service that a user deletes returns with another address, while clients keep the old one in their DNS caches.
-  // They need that address again only if none of the brokers responds.
-  if (kind == "Service" && name == "main-bootstrap" && model_.placement().brokers().size() == 1)
-    history_.disturbances.push_back({NowMs()});
+  constexpr int64_t kDnsCacheMs = 30'000;
+  if (kind == "Service" && name == "main-bootstrap")
+    history_.disturbances.push_back({NowMs(), NowMs() + kDnsCacheMs});
   if (kind != "Pod" || !IsPartOf(name, "main")) return;
   StatusSample sample = history_.statuses.back();
   sample.at_ms = NowMs();
