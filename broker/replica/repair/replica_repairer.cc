@@ -563,7 +563,8 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
   Status failure = DataLossError("no other replica has an intact copy of offset {}", offset.value());
   std::map<Offset, std::string> gaps;  // Responses that start after `offset`, by their first offset.
   bool in_sync_peer_responded = false;
-  bool peer_may_have_records = false;
+  bool any_peer_unavailable = false;
+  std::vector<NodeId> doubtful_peers;  // They have returned nothing, but may have the records.
   // If a peer lacks the batch, it may normally receive it later, so the repair is retried. That does not
   // apply to a committed offset on the leader, because the followers can get the batch only from this broker.
   // The exception is a lost range of which the followers have already provided a part. That repair can
@@ -588,8 +589,8 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
     // A peer that returns nothing may still have the records, because it serves only those below its high
     // watermark, which may lag. That is assumed for an in-sync peer. If records are missing, it is also
     // assumed for a peer outside the ISR, which may hold the only copy after a crash.
-    const bool hidden = absent && (in_sync || attempt.damage->kind == Damage::Kind::kMissing);
-    peer_may_have_records = peer_may_have_records || unavailable || hidden;
+    if (absent && (in_sync || attempt.damage->kind == Damage::Kind::kMissing)) doubtful_peers.push_back(peer);
+    any_peer_unavailable = any_peer_unavailable || unavailable;
     if (!batches.ok()) continue;
     const storage::CompactionState peer_state = attempt.reader->last_compaction();
     attempt.peers_removed_end = std::max(attempt.peers_removed_end, peer_state.removed_end);
@@ -612,7 +613,15 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
   // last resort, because the peer may be damaged itself. An in-sync peer must have the gap, and no peer may
   // still have the records, not even one outside the ISR.
   if (gaps.empty() || !in_sync_peer_responded) co_return failure;
-  if (peer_may_have_records) co_return UnavailableError("{}", Message(failure));
+  if (any_peer_unavailable) co_return UnavailableError("{}", Message(failure));
+  for (const NodeId peer : doubtful_peers) {
+    // A replica that was refilled from a compacted log starts behind its first gap. If the peer serves the batch
+    // after the gap, its high watermark hides nothing.
+    if (!attempt.peer_is_compacted) co_return UnavailableError("{}", Message(failure));
+    const StatusOr<std::string> later =
+        co_await attempt.reader->Read(peer, key, gaps.begin()->first, kNoLeaderEpoch);
+    if (!later.ok()) co_return UnavailableError("{}", Message(failure));
+  }
   const StatusOr<bool> accepted = co_await Offer(attempt, gaps.begin()->second);
   if (!accepted.ok() || *accepted) co_return accepted.status();
   co_return failure;

@@ -369,7 +369,7 @@ void Observer::ObserveCluster() {
        .fault_tolerant = tolerant,
        .records_lost = IsTrue(status, "RecordsLost"),
        .all_volumes_lost = degraded != nullptr && degraded->reason == "AllVolumesLost",
-       .busy = !status.plan.empty()});
+       .busy = !status.plan.empty() || !IsTrue(status, "Ready")});
   if (status.backup && status.object_storage &&
       status.backup->last_point_ms > administrator_.backup().last_point_ms) {
     administrator_.OnBackup(*status.backup, status.object_storage->owner);

@@ -147,7 +147,7 @@ struct StatusSample {
   bool fault_tolerant = false;
   bool records_lost = false;
   bool all_volumes_lost = false;
-  bool busy = false;  // The Cluster has a plan.
+  bool busy = false;  // The Cluster has a plan, or is not Ready.
 };
 
 // The batches of which a fault has destroyed the last intact copy on any volume or in a chunk. This is the only part of the history
