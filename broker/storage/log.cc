@@ -348,6 +348,18 @@ std::optional<Offset> Log::first_unstable_offset() const {
   return std::max(*first, log_start_offset());
 }
 
+void Log::RestoreHighWatermark(Offset high_watermark) {
+  producers_.OnHighWatermark(high_watermark);
+  if (high_watermark >= log_end_offset()) return;
+  const auto restore = [this](const AbortedTransactionEntry& entry) {
+    producers_.MarkUnreplicated(entry);
+    return true;
+  };
+  // If an index is unreadable, the fetches that need it fail too.
+  for (size_t i = segments_.IndexOf(high_watermark); i < segments_.size(); ++i)
+    segments_.at(i).VisitAbortedTransactions(high_watermark, restore).IgnoreError();
+}
+
 Status Log::PrepareSegmentsForFlush(FlushBy by, FlushPlan& plan) {
   for (size_t i = segments_.FirstToFlush(recovery_point()); i < segments_.size(); ++i) {
     Segment& segment = segments_.at(i);

@@ -149,6 +149,10 @@ class Log {
   std::optional<Offset> first_unstable_offset() const;
   // Forgets the completed transactions whose markers are below `high_watermark`.
   void OnHighWatermark(Offset high_watermark) { producers_.OnHighWatermark(high_watermark); }
+  // Replaces OnHighWatermark() after the producer state was loaded or rebuilt. That state does not know which markers
+  // are committed, so this function restores the aborts whose markers are not. A deposed leader may have written such
+  // a marker for a transaction that was committed. It reads a transaction index only if one may have such an abort.
+  void RestoreHighWatermark(Offset high_watermark);
   // Returns the number of producers for which the log keeps state.
   size_t producer_count() const { return producers_.producers().size(); }
   // Returns true if the log has state for the producer. The log accepts any sequence number from an unknown

@@ -227,6 +227,19 @@ TEST_F(LogTest, TransactionsHoldTheLastStableOffset) {
       << "the rebuilt index has no duplicate entries";
 }
 
+TEST_F(LogTest, AnUnreplicatedAbortHoldsTheLastStableOffsetAfterARestart) {
+  Open();
+  Append(SimpleBatch(2));
+  Append(ProducerBatchOf(1, 0, 0, 3, true));
+  Append(MarkerBatch(1, 0, /*abort=*/true), AppendOrigin::kCoordinator);
+  Restart();
+  ASSERT_EQ(log_->first_unstable_offset(), std::nullopt) << "The snapshot lacks completed transactions.";
+  log_->RestoreHighWatermark(Offset(5));
+  EXPECT_EQ(log_->first_unstable_offset(), Offset(2));
+  log_->OnHighWatermark(Offset(6));
+  EXPECT_EQ(log_->first_unstable_offset(), std::nullopt);
+}
+
 TEST_F(LogTest, TornTailIsCutOff) {
   Open();
   for (int i = 0; i < 10; ++i) Append(SimpleBatch(1));

@@ -136,10 +136,8 @@ void LocalLog::OnTruncation() {
   PublishProducerCount();
   const Offset end = log().log_end_offset();
   high_watermark_ = std::min(std::max(high_watermark_, log_->local_start_offset()), end);
-  // A truncation rebuilds the producer state, which then treats all completed transactions as unreplicated.
-  // The log must be given the high watermark again, or the last stable offset would not advance until the
-  // next append.
-  log_->OnHighWatermark(high_watermark_);
+  // A truncation rebuilds the producer state, from which the last stable offset follows.
+  log_->RestoreHighWatermark(high_watermark_);
   // Records that are appended after a truncation are not compacted, even if they reuse compacted offsets.
   if (cleaned_to_) cleaned_to_ = std::min(*cleaned_to_, end);
   uncommitted_.Truncate(end);

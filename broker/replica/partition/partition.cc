@@ -581,8 +581,8 @@ env::Task<Status> Partition::Inspect(absl::FunctionRef<Status(const ReplicaAcces
   DOHLE_CHECK(access.high_watermark <= access.log.log_end_offset());
   // A move may have copied the damage before it was found, so the copy starts again after a repair.
   if (access.damage.repair_count() != old_repair_count) future_replica_.InvalidateFrom(Offset(0));
-  // A repair may have rebuilt the producer state, in which all completed transactions count as unreplicated.
-  access.log.OnHighWatermark(access.high_watermark);
+  // A repair may have rebuilt the producer state, from which the last stable offset follows.
+  access.log.RestoreHighWatermark(access.high_watermark);
   if (env::IsDeviceFailure(inspected)) local_.ReportFailure("verification or repair", inspected);
   local_.PublishDamage();
   co_return inspected;

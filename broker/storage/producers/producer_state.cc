@@ -284,8 +284,12 @@ AbortedTransactionEntry ProducerStates::Complete(ProducerId producer_id, Offset 
     break;
   }
   ongoing_.Mutable().erase(first_offset);
-  unreplicated_.Mutable()[first_offset] = Transaction{producer_id, last_offset};
+  MarkUnreplicated(completed);
   return completed;
+}
+
+void ProducerStates::MarkUnreplicated(const AbortedTransactionEntry& completed) {
+  unreplicated_.Mutable()[completed.first_offset] = Transaction{completed.producer_id, completed.last_offset};
 }
 
 std::optional<Offset> ProducerStates::first_unstable_offset() const {

@@ -122,6 +122,9 @@ class ProducerStates {
   std::optional<AbortedTransactionEntry> Apply(const BatchHeader& batch,
                                                const std::optional<EndTransactionMarker>& marker);
 
+  // Lets a completed transaction hold the last stable offset until the high watermark has passed its marker.
+  void MarkUnreplicated(const AbortedTransactionEntry& completed);
+
   // See the methods of Log with the same names.
   std::optional<Offset> first_unstable_offset() const;
   void OnHighWatermark(Offset high_watermark);
