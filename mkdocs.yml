@@ -46,6 +46,7 @@ nav:
           - how-to/manage-topics.md
       - Prepare for production:
           - how-to/production-checklist.md
+          - how-to/size-cluster.md
           - how-to/configure-cluster.md
           - how-to/secure-cluster.md
           - how-to/high-availability.md

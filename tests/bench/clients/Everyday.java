@@ -25,11 +25,13 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
  * Runs the everyday load with the Java clients. everyday.c describes the arguments and the output. With the system
- * property share.consumers, that many members of a share group replace the consumer.
+ * property share.consumers, that many members of a share group replace the consumer. With the system property
+ * keyless=true, the records have no keys.
  */
 public final class Everyday {
   private static final String PREFIX = "{\"due_ns\":";
   private static final int KEYS = 100_000;
+  private static final boolean KEYLESS = Boolean.getBoolean("keyless");
   private static final int BUCKETS_PER_E = 100;
   private static final Duration POLL = Duration.ofMillis(100);
   private static final Duration SHARE_POLL = Duration.ofSeconds(1);
@@ -69,7 +71,7 @@ public final class Everyday {
 
   private void send(long dueNs, long number) {
     String value = PREFIX + dueNs + "," + values.get((int) (number % values.size())).substring(1);
-    String key = "customer-" + ThreadLocalRandom.current().nextInt(KEYS);
+    String key = KEYLESS ? null : "customer-" + ThreadLocalRandom.current().nextInt(KEYS);
     producer.send(new ProducerRecord<>(topic, key, value), (metadata, error) -> {
       if (error != null) die(error);
     });

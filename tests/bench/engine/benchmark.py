@@ -24,6 +24,8 @@ SECTIONS = (
     "tiered-storage",
     "backup",
     "link",
+    "zones",
+    "sizing",
     "operator",
     "large-clusters",
 )

@@ -43,6 +43,7 @@ class Sizes:
         self.restored_bytes = GB // 4 if quick else 2 * GB
         self.refilled_bytes = GB // 4 if quick else GB
         self.linked_bytes = GB // 20 if quick else GB  # The uncompressed size of a topic that is copied.
+        self.linked_topics = 300 if quick else 3000
         self.recovery_partitions = 100 if quick else 1000
         self.failovers = 1 if quick else 3
         self.rolling_rate = 100 if quick else 500

@@ -46,6 +46,10 @@ class EverydayLoad:
             directory / "clients.log",
         )
 
+    @property
+    def pid(self):
+        return self._child.process.pid
+
     def _line(self):
         line = self._child.next_line(120)
         if line is None:
@@ -58,7 +62,7 @@ class EverydayLoad:
             json.loads(self._line()),
             time.monotonic(),
             machine.cpu_s(self._pids),
-            machine.cpu_s([self._child.process.pid]),
+            machine.cpu_s([self.pid]),
         )
 
     def await_start(self):
@@ -86,7 +90,8 @@ class EverydayLoad:
         self._child.kill()
 
 
-def _measure(trial, command, topic, properties, pids, warmup_limit_s, rate=RECORDS_PER_S):
+def measure(trial, command, topic, properties, pids, warmup_limit_s, rate=RECORDS_PER_S):
+    """Runs the clients of `command` against the processes `pids`, and returns the result of each window."""
     # A light load needs a longer window to collect enough records for a p99.
     window_s = trial.sizes.cluster_window_s * (3 if rate < RECORDS_PER_S else 1)
     with contextlib.closing(EverydayLoad(command, topic, properties, trial.directory, pids, rate)) as load:
@@ -108,7 +113,7 @@ def _on_cluster(
     topic = trial.new_name()
     cluster.state.create_topic(topic, partitions, 3)
     cluster.await_whole(topic)
-    results = _measure(
+    results = measure(
         trial,
         command,
         topic,
@@ -126,7 +131,7 @@ def _plain(trial):
         return _on_cluster(trial, trial.cluster, librdkafka(), {}, trial.sizes.first_warmup_s)
     topic = trial.new_name()
     with clusters.bare_cluster(trial.directory, topic, PARTITIONS) as (bootstrap, pids):
-        return _measure(trial, librdkafka(), topic, {"bootstrap.servers": bootstrap}, pids, 0)
+        return measure(trial, librdkafka(), topic, {"bootstrap.servers": bootstrap}, pids, 0)
 
 
 def _with_java(trial):
@@ -168,7 +173,7 @@ def _under_operator(trial):
         if stage != "Required":
             raise Failure(f"The Cluster should require internal TLS, but its stage is {stage}.")
         properties = {"bootstrap.servers": f"localhost:{cluster.port}"}
-        return _measure(trial, librdkafka(), "everyday", properties, [cluster.pid(i) for i in range(3)], 0)
+        return measure(trial, librdkafka(), "everyday", properties, [cluster.pid(i) for i in range(3)], 0)
 
 
 def _variant(name):
@@ -186,7 +191,7 @@ def _light_rows(client):
 def _queue(consumers):
     """Returns the benchmark of a share group (KIP-932)."""
 
-    def measure(trial):
+    def measure_queue(trial):
         results = _light(trial, java(f"-Dshare.consumers={consumers}"), QUEUE_RECORDS_PER_S, QUEUE_PARTITIONS)
         return [{**r, "record_us": 1e6 * r["cores"] / r["records_per_s"]} for r in results]
 
@@ -196,7 +201,7 @@ def _queue(consumers):
         Row(f"{name}: p50 from produce to delivery", "p50_ms", "ms"),
         Row(f"{name}: p99 from produce to delivery", "p99_ms", "ms", to_apache=0.5),
     ]
-    return Benchmark(f"queue-{consumers}", measure, "queues", rows, uses=CLUSTER)
+    return Benchmark(f"queue-{consumers}", measure_queue, "queues", rows, uses=CLUSTER)
 
 
 BENCHMARKS = [

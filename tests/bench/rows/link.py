@@ -23,6 +23,7 @@ COPIED_PARTITIONS = 6
 MIGRATED_PARTITIONS = 12
 WARMUP_COPIES = 2
 LONG_S = 300
+ONE_RECORD = {"connections": 1, "partitions": 1, "warmup": 0, "bytes": 1}
 MIRROR_MAKER_SETTINGS = {
     "clusters": "old, new",
     "old->new.enabled": "true",
@@ -122,6 +123,40 @@ def _migration(trial):
             old.create_topic(topic, MIGRATED_PARTITIONS)
         new.await_copied(dict.fromkeys(topics, 0))
         return [migrate(topic) for topic in topics]
+
+
+def _many_topics(trial):
+    """Measures an idle standby with many small topics, and then promotes all of them at once."""
+    count = trial.sizes.linked_topics
+    topics = [f"small-{i}" for i in range(count)]
+
+    def has_all(status, key, value):
+        return sum(status.topics.get(topic, {}).get(key) == value for topic in topics) == count
+
+    def idle_cores():
+        began, before_s = time.monotonic(), machine.cpu_s(pids)
+        time.sleep(trial.sizes.backup_window_s)
+        return (machine.cpu_s(pids) - before_s) / (time.monotonic() - began)
+
+    with _source(trial) as old, _destination(trial, old.start().bootstrap) as new:
+        pids = clusters.pids_of(new)
+        servers.load("topics", old.nodes[1].port, prefix="small", partitions=1, bytes=count)
+        eventually(lambda: has_all(new.status(), "lag_records", 0), "the mirrors exist", LONG_S, 1)
+        for topic in topics:
+            servers.load("single", old.nodes[1].port, topic=topic, **ONE_RECORD)
+        eventually(lambda: _total(new, topics[-1]) > 0, "the last topic is copied", LONG_S, 1)
+        # The status of 3,000 topics is expensive, so the loops ask for it only once a second.
+        eventually(lambda: has_all(new.status(), "lag_records", 0), "the link has caught up", LONG_S, 1)
+        os.sync()
+        trial.say(f"measuring the processes {','.join(map(str, pids))}")
+        standby_cores = idle_cores()
+        servers.load("single", old.nodes[1].port, topic=topics[0], **ONE_RECORD)
+        began = time.monotonic()
+        cluster_link.call(new.state, cluster_link.PROMOTE, topics)
+        eventually(lambda: has_all(new.status(), "phase", "Promoted"), "all are promoted", LONG_S, 1)
+        pause_s = time.monotonic() - began
+        trial.say(f"the promotion has taken {pause_s:.1f} s")
+        return [{"standby_cores": standby_cores, "pause_s": pause_s}]
 
 
 def _copies(trial, old, new, totals, pids):
@@ -251,6 +286,12 @@ BENCHMARKS = [
     ),
     _benchmark(
         "migration", _migration, Row("Time without writes in a planned migration", "pause_s", "s", limit=15)
+    ),
+    _benchmark(
+        "topics",
+        _many_topics,
+        Row("3,000 small topics: CPU use of the three idle brokers", "standby_cores", "cores", limit=0.05),
+        Row("3,000 small topics: time without writes in their promotion", "pause_s", "s", limit=15),
     ),
     _benchmark(
         "initial-copy",

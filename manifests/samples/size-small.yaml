@@ -1,0 +1,26 @@
+# This cluster is sized for 1 MB/s in 1,000 batches/s, two groups, 200 partitions and three days of records.
+# docs/how-to/size-cluster.md shows the calculation. Enter your own zones, and create a User for each application.
+apiVersion: dohle.dev/v1alpha1
+kind: Cluster
+metadata:
+  name: main
+spec:
+  brokers: 3
+  rack:
+    topologyKey: topology.kubernetes.io/zone
+    zones: [eu-1a, eu-1b, eu-1c]
+  resources:
+    requests: {cpu: 600m, memory: 1Gi}
+  storage:
+    volumes:
+      - {name: data, size: 200Gi}
+  config:
+    auto.create.topics.enable: false
+    log.retention.hours: 72
+  listeners:
+    - name: scram
+      port: 9095
+      type: Internal
+      tls: {}
+      authentication: {type: SCRAM}
+  authorization: {}
