@@ -10,7 +10,7 @@ spec:
     topologyKey: topology.kubernetes.io/zone
     zones: [eu-1a, eu-1b, eu-1c]
   resources:
-    requests: {cpu: "2", memory: 2Gi}
+    requests: {cpu: 2500m, memory: 2Gi}
   storage:
     volumes:
       - {name: data, size: 2600Gi}

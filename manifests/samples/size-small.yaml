@@ -10,7 +10,7 @@ spec:
     topologyKey: topology.kubernetes.io/zone
     zones: [eu-1a, eu-1b, eu-1c]
   resources:
-    requests: {cpu: 600m, memory: 1Gi}
+    requests: {cpu: 750m, memory: 1Gi}
   storage:
     volumes:
       - {name: data, size: 200Gi}

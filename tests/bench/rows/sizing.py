@@ -40,9 +40,9 @@ class Load:
 
 def predicted_cores(load):
     """Returns the result of the guide's formula for all brokers together. Keep the two equal."""
-    return load.batches_per_s / 1000 * (0.4 + 0.08 * load.groups) + load.mb_per_s / 100 * (
-        1.0 + 0.4 * load.groups
-    )
+    for_batches = load.batches_per_s / 1000 * (0.55 + 0.08 * load.groups)
+    for_bytes = load.mb_per_s / 100 * (1.0 + 0.2 * load.groups)
+    return for_batches + for_bytes
 
 
 # The first load consists almost only of requests, and the second almost only of bytes.
