@@ -149,9 +149,10 @@ class Log {
   std::optional<Offset> first_unstable_offset() const;
   // Forgets the completed transactions whose markers are below `high_watermark`.
   void OnHighWatermark(Offset high_watermark) { producers_.OnHighWatermark(high_watermark); }
-  // Replaces OnHighWatermark() after the producer state was loaded or rebuilt. That state does not know which markers
-  // are committed, so this function restores the aborts whose markers are not. A deposed leader may have written such
-  // a marker for a transaction that was committed. It reads a transaction index only if one may have such an abort.
+  // Call this function instead of OnHighWatermark() after the producer state was loaded or rebuilt. It makes each
+  // aborted transaction hold the last stable offset again if its marker is at or above `high_watermark`. A deposed
+  // leader may have written such a marker for a transaction that was in fact committed. The function blocks if it
+  // must read a transaction index.
   void RestoreHighWatermark(Offset high_watermark);
   // Returns the number of producers for which the log keeps state.
   size_t producer_count() const { return producers_.producers().size(); }

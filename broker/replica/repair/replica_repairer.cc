@@ -615,8 +615,8 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
   if (gaps.empty() || !in_sync_peer_responded) co_return failure;
   if (any_peer_unavailable) co_return UnavailableError("{}", Message(failure));
   for (const NodeId peer : doubtful_peers) {
-    // A replica that was refilled from a compacted log starts behind its first gap. If the peer serves the batch
-    // after the gap, its high watermark hides nothing.
+    // If a peer has lost the first segment of a compacted log, its log can start after the gap. If that peer
+    // serves the batch that follows the gap, its high watermark cannot be hiding records within the gap.
     if (!attempt.peer_is_compacted) co_return UnavailableError("{}", Message(failure));
     const StatusOr<std::string> later =
         co_await attempt.reader->Read(peer, key, gaps.begin()->first, kNoLeaderEpoch);

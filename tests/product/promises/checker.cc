@@ -212,7 +212,8 @@ bool Checker::IsReported(const Destruction& cause, const TopicPartition& partiti
   const bool listed = std::ranges::any_of(h_.reported_losses, [&](const TopicPartition& lost) {
     return lost == partition || (kafka::IsInternalTopic(lost.topic) && cause.first_offsets.contains(lost));
   });
-  // A status is sampled only when it changes. One that already reports the loss of all volumes has no reason to.
+  // A status is sampled only when it changes. If it already reports the loss of all volumes, a further fault does
+  // not change it, so the earlier sample counts as the report.
   const auto later = std::ranges::upper_bound(h_.statuses, cause.at_ms, {}, &StatusSample::at_ms);
   const auto intervenes = [&](int64_t ms) { return std::prev(later)->at_ms <= ms && ms <= cause.at_ms; };
   if (later != h_.statuses.begin() && std::prev(later)->all_volumes_lost &&
