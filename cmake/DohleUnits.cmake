@@ -25,22 +25,26 @@ dohle_unit(data_path common
 # The operator spends much of its time in the JSON templates, and the linker takes their copies from this small unit.
 dohle_unit(json json "operator/k8s/(json|object|object_filter)")
 
+# Clients and links use these sources routinely, so they are optimised for size. They precede their rare neighbours below.
+dohle_unit(sessions broker_compact
+  "broker_(authentication|client_metrics|tls)" "broker_link(_control|_offsets)?"
+  "broker_(share_coordinator|share_persister|share_state_client)" "broker/coordinator/streams/.*"
+  "broker/server/handlers/(client_metrics|cluster|share_group|streams_group)_apis")
+
 # These sources run rarely, so they are not optimised. They precede the units of their neighbours.
 dohle_unit(administration broker_unoptimised
-  "broker_(admin_handlers|authentication|client_metrics|dynamic_config)"
-  "broker_link(_control|_offsets)?"
+  "broker_(admin_handlers|dynamic_config)"
   "broker_archive_(history|refill|restore|restore_control)"
   "broker/archive/journal/(garbage_collector|journal_reader|object_checker|takeover|window|window_keeper)"
   "broker/controller/(acls|client_quotas|create_topics|delegation_tokens|delete_topics|features|key_growth)"
   "broker/controller/(restart_permits|scram_credentials|user_registry_rules)"
-  broker "broker_(client_security|command_line|commands|config|container|format|migrate|process|startup)"
-  "broker_(share_coordinator|share_persister|share_state_client|tls)" "broker/coordinator/streams/.*")
+  broker "broker_(client_security|command_line|commands|config|container|format|migrate|process|startup)")
 
 # These sources are optimised for size, which compiles faster. Without any optimisation, they would slow down the
 # simulations. The first two units of the operator also supply the optimised JSON templates to the rest of it.
 dohle_unit(clients compact
   backup_client http "kafka_(client|cluster_lag|health.*|lag|loss.*|manager_mark|settings|topic_readers)"
-  "object_store_(keys|url)" recovery regex sasl tls)
+  link_source "object_store_(keys|url)" recovery regex sasl tls)
 dohle_unit(replicas broker_compact "broker_(replica.*|storage.*)")
 dohle_unit(coordinators compact
   "broker_(assignors|coordinator|share_delivery|transaction_coordinator)")
@@ -54,7 +58,7 @@ dohle_unit(api_store operator operator_local reconcile_balancing "operator/recon
 # These sources run rarely or mostly wait for the network, so they are not optimised. The operator must need nothing of the
 # first unit, because its image would then include libcurl.
 dohle_unit(external_services operator_unoptimised kerberos oauth object_store_open)
-dohle_unit(json_messages operator_unoptimised backup_messages "link_(client|messages|source)")
+dohle_unit(json_messages operator_unoptimised backup_messages "link_(client|messages)")
 dohle_unit(reconcile_topics operator_unoptimised
   "reconcile_(autoscaling|backup|balancer|kafka|marks|ownership|scalers|scraping|tiering|topic|user)"
   operator "operator_(command_line|console|metering)")
