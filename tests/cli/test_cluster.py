@@ -327,7 +327,8 @@ def test_a_key_store_is_replaced_without_showing_its_password(own, tmp_path):
             "broker 1 presents the new certificate",
         )
 
-    dohle.run_page("docs/security/tls.md", "config set", {"/etc/dohle/keystore-2027.pem": first.pem})
+    # The page also mentions the command without its arguments, and that mention cannot be run.
+    dohle.run_page("docs/security/tls.md", "config set --broker", {"/etc/dohle/keystore-2027.pem": first.pem})
     await_certificate(first)
     key = "listener.name.ssl.ssl.keystore"
     result = dohle.shell(
