@@ -164,3 +164,24 @@ def test_the_browser_shows_hostile_input_as_text_and_a_lost_cluster_as_unknown(t
         browser.wait_for_text("#health.healthy", "1 of 1")
         dohle.close()
         browser.wait_for_text("#health.unknown", "The state of the cluster is unknown.")
+
+
+@needs_chromium
+def test_the_map_fits_a_phone_and_responds_to_a_tap(cluster, dohle, new_topic):
+    topic = new_topic(12)
+    with Browser(width=360, height=740) as browser:
+        browser.open(Page(dohle).url)
+        browser.wait_for_text("#summary", "broker")
+        browser.type("#map-filter", topic)
+        browser.wait_for_text("#map-note", "12 partitions")
+        equal(360, browser.evaluate("document.documentElement.scrollWidth"), "the width of the page")
+        equal(12, browser.count("#map .leader"), "the leaders on the map")
+        width = browser.evaluate("""{
+          const { x, y, width } = document.querySelector("#map .leader").getBoundingClientRect();
+          const tap = new MouseEvent("click", { clientX: x + 2, clientY: y + 2 });
+          document.getElementById("map").dispatchEvent(tap);
+          width
+        }""")
+        check(width >= 16, f"a replica is only {width} pixels wide")
+        contains(browser.text("#tip"), f"{topic}/0 is ", "the details")
+        equal([], browser.errors, "the errors in the console")

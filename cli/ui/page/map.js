@@ -4,6 +4,8 @@ import { $, counted, element, fill, number, update, visible } from "./view.js";
 
 const NEW_FOR_MS = 120_000;
 const MIN_COLUMN = 9, MAX_COLUMN = 46, MIN_ROW = 13, MAX_ROW = 70, HEAD = 44, TAIL = 108, TOPIC_GAP = 12;
+// On a phone, a broker's name stands in a caption above its replicas, and the columns are wide enough for a finger.
+const PHONE_WIDTH = 560, CAPTION = 20, PHONE_MARGIN = 4, MIN_PHONE_COLUMN = 15, PHONE_ROW = 50;
 const AT_REST = { state: "healthy", behind: [], adding: [], removing: [] };
 
 let latest = null; // The arguments of the last call of showMap().
@@ -64,10 +66,10 @@ function faultOf(partition, id) {
 }
 
 // Gives each column its partitions and its left edge.
-function layOut(partitions, left, width) {
+function layOut(partitions, left, width, minColumn) {
   const topics = new Set(partitions.map((p) => p.topic)).size;
-  const perColumn = Math.ceil((partitions.length * MIN_COLUMN) / width);
-  const spare = width - partitions.length * MIN_COLUMN;
+  const perColumn = Math.ceil((partitions.length * minColumn) / width);
+  const spare = width - partitions.length * minColumn;
   const gap = perColumn > 1 ? 0 : Math.min(TOPIC_GAP, spare / topics / 2);
   const count = Math.ceil(partitions.length / perColumn);
   const step = Math.min(MAX_COLUMN, (width - gap * (topics - 1)) / count);
@@ -80,23 +82,45 @@ function layOut(partitions, left, width) {
   return { columns, step, binned: perColumn > 1 };
 }
 
-function drawBroker(broker, partitions, { y, row, width }) {
-  const middle = y + row / 2, roomy = row >= 40, gap = roomy ? 5 : 1;
-  const details = [broker.rack, broker.diskPercent != null && `disk ${broker.diskPercent}% full`].filter(Boolean);
-  const tag = broker.state !== "online" ? broker.state : broker.isNew && "new";
-  const line = roomy && (details.length || tag) ? middle - 8 : middle;
-  const known = partitions.every((p) => p.state !== "unknown");
-  const leaders = known ? number(partitions.filter((p) => p.leader === broker.id).length) : "?";
-  const lane = { x: 0, y: y + gap / 2, width, height: row - gap, rx: roomy ? 7 : 2 };
+// Returns the shapes for a broker's name, state and counts in one line above its replicas.
+function drawCaption(broker, { tag, detail, leaders, replicas }, { y, width }) {
+  const line = y + CAPTION / 2 + 3;
+  return [
+    shape("circle", `solid ${broker.state}`, { cx: 11, cy: line, r: 3.5 }),
+    shape("text", "strong", { x: 20, y: line }, `Broker ${broker.id}`),
+    shape("text", tag ? `tag ${tag === "new" ? "change" : tag}` : "", { x: 92, y: line }, tag || detail),
+    shape("text", "end", { x: width - 8, y: line }, `leads ${leaders} of ${replicas}`),
+  ];
+}
+
+// Returns the shapes for a broker's name and state to the left of its replicas, and for its counts to the right.
+function drawMargins(broker, { tag, detail, leaders, replicas }, { y, row, width }) {
+  const middle = y + row / 2, roomy = row >= 40;
+  const line = roomy && (detail || tag) ? middle - 8 : middle;
   const aside = roomy ? { x: 24, y: middle + 9 } : { x: 86, y: middle };
-  return shape("g", "broker", {}, [
-    shape("rect", broker.isNew ? "joined" : "lane", lane),
+  return [
     shape("circle", `solid ${broker.state}`, { cx: 14, cy: line, r: 3.5 }),
     shape("text", roomy ? "strong" : "", { x: 24, y: line }, `Broker ${broker.id}`),
     tag && shape("text", `tag ${tag === "new" ? "change" : tag}`, aside, tag),
-    roomy && !tag && shape("text", "", aside, details[0]?.slice(0, 16)),
+    roomy && !tag && shape("text", "", aside, detail),
     shape("text", "end", { x: width - 66, y: middle }, leaders),
-    shape("text", "end", { x: width - 12, y: middle }, number(partitions.length)),
+    shape("text", "end", { x: width - 12, y: middle }, replicas),
+  ];
+}
+
+function drawBroker(broker, partitions, place, phone) {
+  const { y, row, width } = place, roomy = row >= 40, gap = roomy ? 5 : 1;
+  const known = partitions.every((p) => p.state !== "unknown");
+  const labels = {
+    tag: broker.state !== "online" ? broker.state : broker.isNew && "new",
+    detail: (broker.rack || (broker.diskPercent != null ? `disk ${broker.diskPercent}% full` : "")).slice(0, 16),
+    leaders: known ? number(partitions.filter((p) => p.leader === broker.id).length) : "?",
+    replicas: number(partitions.length),
+  };
+  const lane = { x: 0, y: y + gap / 2, width, height: row - gap, rx: roomy ? 7 : 2 };
+  return shape("g", "broker", {}, [
+    shape("rect", broker.isNew ? "joined" : "lane", lane),
+    ...(phone ? drawCaption : drawMargins)(broker, labels, place),
   ]);
 }
 
@@ -106,7 +130,7 @@ function drawHeadings({ columns, step, binned }) {
     const { topic } = columns[first].members[0], { x } = columns[first];
     for (last = first; columns[last + 1]?.members[0].topic === topic; ) ++last;
     // Where the topics are too narrow for their names, the names mark positions, as in a dictionary.
-    if (binned) last = Math.min(Math.max(last, first + 13), columns.length - 1);
+    if (binned) last = Math.min(Math.max(last, first + Math.min(13, Math.ceil(120 / step))), columns.length - 1);
     const width = columns[last].x + step - x, letters = Math.floor(width / 7);
     const name = topic.name.length > letters ? `${topic.name.slice(0, letters - 1)}…` : topic.name;
     if (letters >= 4) shapes.push(shape("text", binned ? "" : "strong", { x: x + 2, y: binned ? 28 : 9 }, name));
@@ -190,21 +214,23 @@ export function drawMap() {
     return update($("map"), element("p", "empty", "The replicas are unknown."));
   }
   const { brokers } = latest, partitions = select(latest.partitions), width = $("map").clientWidth;
-  const row = Math.max(MIN_ROW, Math.min(MAX_ROW, Math.floor(280 / brokers.length)));
-  const left = row >= 40 ? 118 : 142;
-  const layout = layOut(partitions, left, Math.max(width - left - TAIL, 10 * MIN_COLUMN));
+  const phone = width < PHONE_WIDTH, caption = phone ? CAPTION : 0;
+  const row = phone ? PHONE_ROW : Math.max(MIN_ROW, Math.min(MAX_ROW, Math.floor(280 / brokers.length)));
+  const left = phone ? PHONE_MARGIN : row >= 40 ? 118 : 142, right = phone ? PHONE_MARGIN : TAIL;
+  const layout = layOut(partitions, left, width - left - right, phone ? MIN_PHONE_COLUMN : MIN_COLUMN);
   const rows = new Map(brokers.map((broker, i) => [broker.id, { y: HEAD + i * row, row, width, held: [] }]));
-  const middleOf = (id) => rows.get(id).y + row / 2;
+  const middleOf = (id) => rows.get(id).y + (row + caption) / 2 - (phone ? 2 : 0);
+  const cell = phone ? row - caption - 8 : row;
   for (const partition of partitions) for (const id of partition.replicas) rows.get(id).held.push(partition);
 
   const map = shape("svg", layout.binned ? "binned" : "", { width, height: HEAD + brokers.length * row }, [
-    shape("text", "end", { x: width - 66, y: 34 }, "Leads"),
-    shape("text", "end", { x: width - 12, y: 34 }, "Holds"),
-    brokers.map((broker) => drawBroker(broker, rows.get(broker.id).held, rows.get(broker.id))),
+    !phone && shape("text", "end", { x: width - 66, y: 34 }, "Leads"),
+    !phone && shape("text", "end", { x: width - 12, y: 34 }, "Holds"),
+    brokers.map((broker) => drawBroker(broker, rows.get(broker.id).held, rows.get(broker.id), phone)),
     drawHeadings(layout),
     layout.binned
-      ? drawBins(layout, row, middleOf)
-      : layout.columns.map(({ members, x }) => drawPartition(members[0], x, layout.step, row, middleOf)),
+      ? drawBins(layout, cell, middleOf)
+      : layout.columns.map(({ members, x }) => drawPartition(members[0], x, layout.step, cell, middleOf)),
   ]);
   update($("map"), map);
   $("legend").className = layout.binned ? "binned" : "";
@@ -236,16 +262,20 @@ function zoomTo(members) {
   drawMap();
 }
 
-$("map").onpointermove = (event) => {
+function showTip(event) {
   const text = pointedAt(event)?.text;
   Object.assign($("tip"), { hidden: !text, textContent: visible(text ?? "") });
-  $("tip").style.left = `${Math.min(event.clientX + 14, innerWidth - 350)}px`;
+  $("tip").style.left = `${Math.max(0, Math.min(event.clientX + 14, innerWidth - 350))}px`;
   $("tip").style.top = `${event.clientY + 16}px`;
-};
-$("map").onpointerleave = () => ($("tip").hidden = true);
+}
+
+$("map").onpointermove = showTip;
+$("map").onpointerleave = document.onscroll = () => ($("tip").hidden = true);
 $("map").onclick = (event) => {
   const members = pointedAt(event)?.members;
+  // A finger cannot hover, so a tap shows the details too.
   if (members?.length > 1) zoomTo(members);
+  else showTip(event);
 };
 $("map-reset").onclick = $("map-filter").oninput = $("map-changes").onchange = () => zoomTo(null);
 addEventListener("resize", drawMap);
