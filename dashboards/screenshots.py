@@ -30,13 +30,15 @@ STORY_SECONDS = 420
 SCRAPE_SECONDS = 5
 # The documentation shows these pictures.
 PUBLISHED = ["first-screen", "operator", "consumer-lag"]
+# The demo has no share group, so the picture of this dashboard ends above the row that would be empty.
+OMITTED_ROWS = {"consumer-lag": "Are the records of share groups failing?"}
 
 
 def record(directory, programs):
     """Plays the demo with the executables in `programs`, and keeps its metrics in `directory`."""
     shutil.rmtree(directory / "data", ignore_errors=True)
     with tempfile.TemporaryDirectory(prefix="dohle-demo-") as scratch:
-        with Demo(pathlib.Path(scratch), programs=programs, prometheus_port=0, grafana_port=None) as demo:
+        with Demo(scratch, programs=programs, abandons_group=False) as demo:
             start = int(time.time())
             demo.run(seconds=STORY_SECONDS)
         shutil.copytree(demo.prometheus_data, directory / "data")
@@ -87,6 +89,7 @@ def render(replay, output, end=None):
             "scrapeSeconds": SCRAPE_SECONDS,
         },
         "ends": ends,
+        "omittedRows": OMITTED_ROWS,
     }
     run(
         [packages.command("node", "nodejs"), HERE / "render/src/main.mjs"],

@@ -20,8 +20,8 @@ class Demo:
     """Runs the demo in the empty directory `directory` while the context is entered. It is not thread-safe.
 
     A port of 0 means any free port. Grafana starts only if it is installed and `grafana_port` is not None.
-    `report` receives a sentence for each step of the story and for each reaction of Dohle. All methods can
-    raise DemoError.
+    `report` receives a sentence for each step of the story and for each reaction of Dohle. Story explains
+    `abandons_group`. All methods can raise DemoError.
 
     Entering the context sets `bootstrap`, `page_url`, `prometheus_url`, `alerts_url`, `grafana_url` (None
     without Grafana) and `prometheus_data`, which is Prometheus's database. Leaving it stops all processes and
@@ -36,11 +36,13 @@ class Demo:
         prometheus_port=0,
         grafana_port=None,
         report=lambda _: None,
+        abandons_group=True,
     ):
         self.directory = pathlib.Path(directory).resolve()
         self._programs = pathlib.Path(programs).resolve()
         self._ports = kafka_port, prometheus_port, grafana_port
         self._report = report
+        self._abandons_group = abandons_group
         self._servers = []
         self._started = None
         self.bootstrap = self.prometheus_url = self.prometheus_data = self.grafana_url = None
@@ -119,7 +121,7 @@ class Demo:
         self._prometheus.wait_until_ready()
         self.alerts_url = self._prometheus.alerts_url()
         self._narrator = Narrator(self.cluster.objects("Event"))
-        self._story = story.Story(self.cluster, kafka_port, bucket, logs)
+        self._story = story.Story(self.cluster, kafka_port, bucket, logs, self._abandons_group)
         cleanup.callback(self._story.stop)
 
     def _observe(self):

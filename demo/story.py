@@ -68,14 +68,20 @@ class Story:
     """Controls the clients.
 
     `steps` lists (seconds since the start, description, action) in chronological order. An action may return
-    a further sentence.
+    a further sentence. Without `abandons_group`, the group archiver keeps reading, and the story ends with a
+    healthy cluster.
     """
 
-    def __init__(self, cluster, port, bucket, logs):
+    def __init__(self, cluster, port, bucket, logs, abandons_group=True):
         self._cluster, self._port, self._bucket, self._logs = cluster, port, bucket, logs
         self._bootstrap = f"localhost:{port}"
         self.clients = {}
         self._checks = {"billing": OrderCheck(), "shipping": OrderCheck()}
+        abandonment = (
+            45,
+            "The group archiver stops permanently. Watch its time until retention deletes unread records.",
+            lambda: self._stop("archiver"),
+        )
         self.steps = [
             (
                 0,
@@ -93,12 +99,7 @@ class Story:
                 "move replicas to it.",
                 lambda: self._set_orders(BUSY_ORDERS),
             ),
-            (
-                45,
-                "The group archiver stops permanently. Watch its time until retention deletes unread "
-                "records.",
-                lambda: self._stop("archiver"),
-            ),
+            *([abandonment] if abandons_group else []),
             (
                 70,
                 "The only consumer of the group fraud becomes too slow. The operator will decline to "

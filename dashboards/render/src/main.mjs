@@ -37,10 +37,13 @@ async function save(page, name, errors) {
   await page.waitForLoadState('networkidle');
   const { width, height } = await page.locator('#page').boundingBox();
   await page.setViewportSize({ width, height: Math.ceil(height) });
-  await page.screenshot({ path: path.join(settings.output, `${name}.png`) });
+  const shoot = async (file, omittedRow) => {
+    const clip = omittedRow && { x: 0, y: 0, width, height: (await page.getByText(omittedRow).boundingBox()).y };
+    await page.screenshot({ path: path.join(settings.output, `${file}.png`), clip });
+  };
+  await shoot(name, settings.omittedRows[name]);
   if (name === 'overview') {
-    const firstRow = await page.getByText(settings.dashboards.find(({ uid }) => uid === 'dohle-overview').panels.find(({ type }) => type === 'row').title).boundingBox();
-    await page.screenshot({ path: path.join(settings.output, 'first-screen.png'), clip: { x: 0, y: 0, width, height: firstRow.y } });
+    await shoot('first-screen', settings.dashboards.find(({ uid }) => uid === 'dohle-overview').panels.find(({ type }) => type === 'row').title);
   }
 }
 
