@@ -104,7 +104,7 @@ void AppendPartitions(const DecisionContext& context, const TopicId& topic, Part
 class TopicCreation {
  public:
   TopicCreation(const DecisionContext& context, const kafka::CreateTopicsRequest& request)
-      : context_(context), request_(request) {}
+      : context_(context), request_(request), leaders_(context.image) {}
 
   Decision<kafka::CreateTopicsResponse> Run() {
     Decision<kafka::CreateTopicsResponse> decision;
@@ -263,7 +263,7 @@ class TopicCreation {
     return ApiError();
   }
 
-  ApiError Place(const CreatableTopic& topic, Placement* partitions) const {
+  ApiError Place(const CreatableTopic& topic, Placement* partitions) {
     if (topic.replication_factor < -1 || topic.replication_factor == 0) {
       return ApiError(ErrorCode::kInvalidReplicationFactor,
                       "Replication factor must be larger than 0, or -1 to use the default value.");
@@ -275,11 +275,13 @@ class TopicCreation {
     const ApiError error = PlaceReplicas(UsableBrokers(context_.image), PartitionCount(topic),
                                          ReplicationFactor(topic), context_.random, partitions);
     if (!error.ok()) return Unplaceable(ReplicationFactor(topic), *error.message);
+    leaders_.Add({}, partitions);
     return CheckHasActiveReplicas(context_.image, *partitions);
   }
 
   const DecisionContext& context_;
   const kafka::CreateTopicsRequest& request_;
+  LeaderBalance leaders_;
   RecordList default_tiering_;
 };
 
@@ -308,7 +310,7 @@ Replicas TargetReplicas(const PartitionRegistration& partition) {
 // Appends the records of the new partitions or of the intent to add them, unless it returns an error.
 ApiError Grow(const DecisionContext& context,
               const kafka::CreatePartitionsRequest::CreatePartitionsTopic& wanted, bool prepared,
-              GrowthBudget* budget, RecordList* records) {
+              GrowthBudget* budget, LeaderBalance* leaders, RecordList* records) {
   const MetadataImage& image = context.image;
   const metadata::TopicImage* topic = image.topics.Find(wanted.name.view());
   if (topic == nullptr) return ApiError(ErrorCode::kUnknownTopicOrPartition, std::nullopt);
@@ -358,6 +360,7 @@ ApiError Grow(const DecisionContext& context,
     DOHLE_RETURN_IF_API_ERROR(PlaceAddedReplicas(
         UsableBrokers(image), existing, additional, static_cast<int16_t>(replication_factor),
         ElectionSettingsOf(context, *topic).min_isr, context.random, &placement));
+    leaders->Add(existing, &placement);
     DOHLE_RETURN_IF_API_ERROR(CheckHasActiveReplicas(image, placement));
   }
   DOHLE_CHECK(placement.front().size() == replication_factor);
@@ -374,7 +377,8 @@ ApiError AppendPreparedPartitions(const DecisionContext& context,
                                   const kafka::CreatePartitionsRequest::CreatePartitionsTopic& wanted,
                                   RecordList* records) {
   GrowthBudget budget;
-  return Grow(context, wanted, /*prepared=*/true, &budget, records);
+  LeaderBalance leaders(context.image);
+  return Grow(context, wanted, /*prepared=*/true, &budget, &leaders, records);
 }
 
 ApiError CheckNewTopicName(const MetadataImage& image, std::string_view name) {
@@ -425,13 +429,15 @@ Decision<kafka::CreatePartitionsResponse> CreatePartitions(const DecisionContext
       added += std::max<int64_t>(int64_t{wanted.count} - topic->partition_count(), 0);
   }
   GrowthBudget budget;
+  LeaderBalance leaders(context.image);
   for (const auto& topic : request.topics) {
     if (duplicates.contains(topic.name)) continue;
     if (added > kMaxPartitionsPerRequest) {
       AddResult(topic.name, ApiError(ErrorCode::kPolicyViolation, kTooManyAddedPartitions), &results);
       continue;
     }
-    AddResult(topic.name, Grow(context, topic, /*prepared=*/false, &budget, &decision.records), &results);
+    AddResult(topic.name, Grow(context, topic, /*prepared=*/false, &budget, &leaders, &decision.records),
+              &results);
   }
   DOHLE_CHECK(results.size() == request.topics.size() || !duplicates.empty());
   DOHLE_CHECK(decision.records.size() <= kMaxRecordsPerRequest);

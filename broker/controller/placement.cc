@@ -240,6 +240,37 @@ ApiError PlaceAddedReplicas(const std::vector<UsableBroker>& brokers, const Plac
   return ApiError();
 }
 
+void LeaderBalance::Add(const Placement& existing, Placement* added) {
+  if (!in_cluster_.has_value()) {
+    in_cluster_.emplace();
+    for (const auto& [id, topic] : image_.topics.by_id) {
+      for (const auto& [index, partition] : topic.partitions) ++(*in_cluster_)[partition.preferred_leader()];
+    }
+  }
+  std::map<NodeId, int64_t>& in_cluster = *in_cluster_;
+  std::map<NodeId, int64_t> in_topic;
+  for (const metadata::Replicas& replicas : existing) {
+    if (!replicas.empty()) ++in_topic[replicas.front()];
+  }
+  for (const metadata::Replicas& replicas : *added) {
+    ++in_topic[replicas.front()];
+    ++in_cluster[replicas.front()];
+  }
+  // The last partitions are the surplus of a topic that cannot be divided evenly.
+  for (auto replicas = added->rbegin(); replicas != added->rend(); ++replicas) {
+    NodeId& leader = replicas->front();
+    --in_topic[leader];
+    --in_cluster[leader];
+    const int64_t limit = in_topic[leader];
+    for (NodeId& follower : *replicas) {
+      const bool leads_less = in_topic[follower] <= limit && in_cluster[follower] < in_cluster[leader];
+      if (leads_less && image_.cluster.IsActive(follower)) std::swap(leader, follower);
+    }
+    ++in_topic[leader];
+    ++in_cluster[leader];
+  }
+}
+
 ApiError CheckManualAssignment(const metadata::MetadataImage& image, const std::vector<int32_t>& broker_ids,
                                std::optional<size_t> replication_factor, const metadata::Replicas& existing) {
   const auto invalid = [](std::string message) {

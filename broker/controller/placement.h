@@ -3,6 +3,8 @@
 // evenly. The functions are pure, except that they draw from the given random generator.
 #pragma once
 
+#include <map>
+#include <optional>
 #include <vector>
 
 #include "broker/controller/api_error.h"
@@ -34,6 +36,23 @@ ApiError PlaceReplicas(const std::vector<UsableBroker>& brokers, int32_t partiti
 ApiError PlaceAddedReplicas(const std::vector<UsableBroker>& brokers, const Placement& existing,
                             int32_t partitions, int16_t replication_factor, int32_t min_isr,
                             env::Random& random, Placement* placement);
+
+// Keeps the brokers' numbers of preferred leaders even while one request adds partitions. The functions above spread
+// each topic on its own, so the brokers that lead one partition more than the others are random. Without this class,
+// the operator would move leaders just after a deployment has created its topics, when the new clients start.
+class LeaderBalance {
+ public:
+  // `image` must outlive this object. The first call of Add() takes time in proportion to its partitions.
+  explicit LeaderBalance(const metadata::MetadataImage& image) : image_(image) {}
+
+  // Counts the partitions `added` of a topic that already has the partitions `existing`. If a follower of an added
+  // partition is active and leads less than its leader, both of the topic and of the cluster, the two swap places.
+  void Add(const Placement& existing, Placement* added);
+
+ private:
+  const metadata::MetadataImage& image_;
+  std::optional<std::map<NodeId, int64_t>> in_cluster_;
+};
 
 // Validates the replicas that a client assigned to a partition. They must be distinct and registered, and
 // their number must equal `replication_factor` if that is set. A broker whose log directories are all cordoned

@@ -81,6 +81,43 @@ TEST_F(TopicsTest, SpreadsReplicasOverRacksAndLeadersOverBrokers) {
   EXPECT_EQ(leaders.size(), 4u);
 }
 
+TEST(TopicPlacement, ManySmallTopicsKeepTheLeadersEven) {
+  TestCluster cluster;
+  for (const int32_t id : {1, 2, 3}) cluster.AddBroker(id, /*fenced=*/false);
+  const auto expect_even = [&] {
+    std::map<NodeId, int> in_cluster;
+    for (const auto& [id, topic] : cluster.image().topics.by_id) {
+      std::map<NodeId, int> in_topic;
+      for (const auto& [index, partition] : topic.partitions) {
+        ++in_topic[partition.leader];
+        ++in_cluster[partition.leader];
+      }
+      for (const auto& [broker, leaders] : in_topic) EXPECT_LE(leaders, topic.partition_count() / 3 + 1);
+    }
+    for (const auto& [broker, leaders] : in_cluster) {
+      for (const auto& [other, others] : in_cluster) EXPECT_LE(leaders, others + 2);
+    }
+  };
+  for (int round = 0; round < 6; ++round) {
+    kafka::CreateTopicsRequest creation;
+    kafka::CreatePartitionsRequest growth;
+    for (int i = 0; i < 5; ++i) {
+      auto& topic = creation.topics.emplace_back();
+      topic.name = fmt::format("topic-{}-{}", round, i);
+      topic.num_partitions = 4;
+      topic.replication_factor = 3;
+      auto& grown = growth.topics.emplace_back();
+      grown.name = topic.name;
+      grown.count = 8;
+      grown.assignments.reset();
+    }
+    cluster.Replay(CreateTopics(cluster.Context(), creation).records);
+    expect_even();
+    cluster.Replay(CreatePartitions(cluster.Context(), growth).records);
+    expect_even();
+  }
+}
+
 TEST_F(TopicsTest, FencedBrokersGetReplicasOnlyIfNecessary) {
   cluster.SetFenced(3, true);
   metadata::BrokerRegistration stopped = *cluster.image().cluster.Broker(NodeId(4));
