@@ -163,13 +163,16 @@ def test_records_that_were_set_aside_do_not_keep_a_volume_full(cluster, free_spa
 
 
 def test_leadership_settles_if_all_volumes_are_full(cluster):
+    """Each replica hands over the leadership at most once while the log does not grow."""
     fill(cluster)
+    cluster.await_whole("bulk")
+    first_epoch = cluster.state.partitions("bulk")[0].epoch
     records = batch_of(RECORD_BYTES)
     for _ in range(12):
         cluster.await_whole("bulk")
         check(produce(cluster, "bulk", records) != 0, "a full broker has accepted a record")
-    epoch = cluster.state.partitions("bulk")[0].epoch
-    check(epoch <= 6, f"the leader has changed {epoch} times")
+    changes = cluster.state.partitions("bulk")[0].epoch - first_epoch
+    check(changes <= 3, f"the leader has changed {changes} times")
 
 
 def test_followers_that_fill_up_first_free_space_too(cluster):
