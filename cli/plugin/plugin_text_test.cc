@@ -108,6 +108,11 @@ TEST(PluginTextTest, OnlyThePlanListsEachSupportingObject) {
               testing::EndsWith(
                   "  1. Prepare 2 supporting objects\n  2. StartBroker Pod/b: the broker needs a Pod\n"));
   EXPECT_THAT(PlanText(cluster), HasSubstr("3. Update Pod/c: metadata.labels is out of date"));
+
+  const Json scaling = k8s::ReadJson(R"({"status": {"plan": [
+      {"action": "Update", "object": "PodDisruptionBudget/a", "reason": "spec.minAvailable is out of date"},
+      {"action": "Throttle", "object": "Cluster/a", "reason": "the replication throttle is applied"}]}})");
+  EXPECT_THAT(StatusText(scaling, 0), testing::EndsWith("Plan: 1 step\n  1. Prepare 1 supporting object\n"));
 }
 
 TEST(PluginTextTest, AStaleStatusIsUnknown) {

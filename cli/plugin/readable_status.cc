@@ -67,13 +67,11 @@ Json ReadablePlan(const Json& cluster) {
   for (Json step : k8s::FindList(cluster, "status.plan")) {
     const std::string obstacle = FindString(step, "blockedBy");
     const std::string action = FindString(step, "action");
+    if (action == "Throttle" && obstacle.empty()) continue;
     if ((action == "Create" || action == "Update") && obstacle.empty()) {
-      if (++merged_steps > 1) {
-        plan[merged_index] = {{"action", "Prepare"},
-                              {"object", CountText(merged_steps, "supporting object")}};
-        continue;
-      }
-      merged_index = plan.size();
+      if (merged_steps++ == 0) merged_index = plan.size();
+      plan[merged_index] = {{"action", "Prepare"}, {"object", CountText(merged_steps, "supporting object")}};
+      continue;
     }
     if (!obstacle.empty()) {
       const std::string place = PlaceOfObstacle(obstacle, cluster, plan);

@@ -10,8 +10,9 @@ namespace dohle::plugin {
 // sentences that an earlier condition has, and refers to that condition instead.
 k8s::Json ReadableConditions(const k8s::Json& cluster);
 
-// Returns status.plan with two changes. The steps that merely create or update Kubernetes objects become one step,
-// unless they are blocked. A step whose obstacle a condition or an earlier step explains refers to that explanation.
+// Returns status.plan without its bookkeeping. Unless they are blocked, the steps that merely create or update
+// Kubernetes objects become one step, and the changes of the replication throttle are omitted.
+// A step whose obstacle a condition or an earlier step explains refers to that explanation.
 k8s::Json ReadablePlan(const k8s::Json& cluster);
 
 }  // namespace dohle::plugin

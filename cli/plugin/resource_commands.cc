@@ -164,6 +164,12 @@ Status DeleteFromLocalMode(const Invocation& invocation, Session& session, k8s::
     const std::string name = k8s::ToString(selected);
     DOHLE_RETURN_IF_ERROR(plugin::CheckLocalResourceExists(
         session.env().file_system, directory, StoredObjects(session, client, kind), *kind, name));
+    if (kind->resource == k8s::kTopics) {
+      session.Note(
+          fmt::format("Unless the Topic's deletionPolicy is Retain, its records are deleted after a grace "
+                      "period, whose end `{} status` shows.",
+                      session.options().program));
+    }
     DOHLE_RETURN_IF_ERROR(
         session.Confirm({}, fmt::format("Delete the {} {}, and remove its document from {}?",
                                         kind->resource.kind, name, directory)));

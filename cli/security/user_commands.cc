@@ -69,7 +69,7 @@ void AwaitCredential(Session& session, const std::string& user, ScramMechanism m
 Status CheckPasswordChange(Session& session, const std::string& user) {
   DOHLE_ASSIGN_OR_RETURN(const auto mark, UserMark(session, user));
   if (!mark || !mark->MayHave(kafka::ManagerMark::kPassword)) return OkStatus();
-  return RefuseManagedChange(*mark, "change the password of the user " + user);
+  return RefuseManagedChange(*mark, "change or delete the password of the user " + user);
 }
 
 Status RunUserList(const Invocation&, Session& session) {

@@ -186,8 +186,12 @@ Status RunTopicDelete(const Invocation& invocation, Session& session) {
     if (absl::IsNotFound(status) && invocation.Has("--if-exists")) continue;
     DOHLE_RETURN_IF_ERROR(status);
     DOHLE_ASSIGN_OR_RETURN(const auto mark, TopicMark(session, name));
-    if (mark && !mark->fields.contains(kafka::ManagerMark::kKeepsDeleted))
-      return RefuseManagedChange(*mark, "delete the topic " + name);
+    if (mark && !mark->fields.contains(kafka::ManagerMark::kKeepsDeleted)) {
+      const char* command = mark->local ? "dohle resource delete topic" : "kubectl delete topics.dohle.dev";
+      return FailedPreconditionError("{}\nTo delete the Topic itself, run `{} {} -n {}`.",
+                                     Message(RefuseManagedChange(*mark, "delete the topic " + name)), command,
+                                     mark->name, mark->ns);
+    }
     effect.rows.push_back({name, topic.partition_count(), CountTopicRecords(topic)});
     topics.push_back(std::move(topic));
   }

@@ -72,8 +72,6 @@ def test_scaling_replicas_change(world):
 def _throttles(world):
     """Returns whether the last throttle that the operator set is still in place."""
     rates = [
-        line
-        for line in world.operator.lines
-        if re.search(r"AlterConfig Cluster/main: .*throttled\.rate", line)
+        line for line in world.operator.lines if re.search(r"Throttle Cluster/main: .*throttled\.rate", line)
     ]
     return bool(rates) and "back to its default" not in rates[-1]

@@ -63,8 +63,7 @@ std::vector<ResourceEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus
 
 bool ClusterEventFilter::IsWorthAnEvent(const PlannedStep& step) const {
   const std::string& action = step.description.action;
-  // Configuration changes in the background only set and remove replication throttles.
-  if (action.starts_with("AlterConfig")) return !step.background();
+  if (action == "Throttle") return !step.background();
   const bool routine = std::ranges::any_of(
       kRoutineActions, [&](std::string_view prefix) { return action.starts_with(prefix); });
   // Elections and writes of ConfigMaps only ever follow another change, which has its own event.

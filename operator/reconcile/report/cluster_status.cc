@@ -164,9 +164,9 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
                           step.description.object)};
     }
     return {true, kReasonPending,
-            fmt::format("The next step is {} on {} ({}). Run `kubectl dohle plan {} -n {}` to see all steps.",
-                        step.description.action, step.description.object, step.description.reason,
-                        s.cluster->meta.name.name, s.cluster->meta.name.ns)};
+            fmt::format("The next step concerns {}: {}. Run `kubectl dohle plan {} -n {}` to see all steps.",
+                        step.description.object, step.description.reason, s.cluster->meta.name.name,
+                        s.cluster->meta.name.ns)};
   }
   if (!s.all_ready()) return {true, kReasonWaitingForBrokers, ReadyCountText(s) + " are ready."};
   if (Stopped(s)) return StoppedCondition(s);

@@ -156,7 +156,7 @@ class Steps {
     if (changes.changes.empty()) return;
     const bool sets =
         std::ranges::any_of(changes.changes, [](const auto& one) { return one.value.has_value(); });
-    Add("AlterConfigs",
+    Add("Throttle",
         sets ? "the replication throttle is applied to the topics that are being copied"
              : "the replication throttle is removed from the topics whose copies have finished",
         std::move(changes));

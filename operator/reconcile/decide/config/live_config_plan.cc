@@ -117,6 +117,7 @@ std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const L
   if (throttles != plan.changes.begin()) steps.push_back(Set(cluster, {plan.changes.begin(), throttles}));
   if (throttles != plan.changes.end()) {
     steps.push_back(Set(cluster, {throttles, plan.changes.end()}));
+    steps.back().description.action = "Throttle";
     // Changes of the throttle do not affect the Cluster's readiness.
     steps.back().priority = Priority::kBackground;
   }

@@ -57,7 +57,8 @@ void AddressCheck::Hold(PlannedSteps* steps) const {
                       needed->id.value(), needed->host));
     } else if (step.request<ElectPreferredLeaders>() != nullptr && just_reached_ != kNoNode) {
       step.obstacle = Obstacle::Brief(
-          fmt::format("all Nodes must first learn the new route to broker {}", just_reached_.value()));
+          fmt::format("broker {} has just started, and its address may not work for all clients yet",
+                      just_reached_.value()));
     }
   }
 }
