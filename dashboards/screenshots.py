@@ -2,7 +2,8 @@
 """Renders the dashboards from the metrics of `make demo`, and updates the pictures in docs/images.
 
 The first run plays the demo for seven minutes and keeps the data of its Prometheus. Later runs reuse that
-recording.
+recording. The demo's cluster counts as healthy only if its disk would not fill up within a day, so set TMPDIR
+to a file system with at least 200 GB of free space.
 
 The pictures do not come from a Grafana server. The program in render/ draws the panels with Grafana's React
 components in headless Chromium.
