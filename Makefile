@@ -113,7 +113,7 @@ test: unit  ## Runs the unit tests, the simulations and the main scenarios with 
 
 # The scenarios mostly wait, so two suites run at a time, and the long ones start early. Linux shares the processor among
 # sessions and control groups, of which each lab of e2e has a dozen, so any suite beside e2e would starve. The simulations
-# do not depend on the time, and use the processor when it is idle. docs/testing.md has the budget of each suite.
+# do not depend on the time, and use the processor when it is idle. docs/testing.md has the duration of each suite.
 SUITES ?= unit-once chaos-alone clients e2e chaos backup tiering robustness interop local cli-tests conformance containers object-stores sim-once
 test-all:  ## Runs the SUITES that have not passed on this commit, and prints all results (ARGS=--help); needs root
 	@tests/run_suites --build test-programs --alone 'unit-once chaos-alone clients' --lanes 2 --wide e2e --background sim-once --budget 120 $(ARGS) $(SUITES)
