@@ -20,7 +20,8 @@ def test_deleted_crds_erase_neither_data_nor_credentials(world, all_nodes):
     clients.expect("refused")
     world.kubectl("delete", "crd", CRDS[1])
     create(world, crds)
-    world.kubectl("wait", "--for=condition=Established", "crd", *CRDS)
+    for name in CRDS:
+        world.await_established(name)
     eventually(lambda: not world.objects("Pod"), "the Pods are deleted", deadlines.GONE)
     disaster.stop_load(world)
     world.change()

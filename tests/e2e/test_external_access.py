@@ -305,7 +305,7 @@ def test_external_tls_routes_fall_back_to_the_older_version(world):
     world.kubectl(
         "apply", "--server-side", "-f", crds / "experimental/gateway.networking.k8s.io_tlsroutes.yaml"
     )
-    world.kubectl("wait", "customresourcedefinition", TLS_ROUTES, "--for=condition=Established")
+    world.await_established(TLS_ROUTES)
     eventually(
         lambda: sorted(_alpha_tls_routes(world)) == _route_names(3, "shared"),
         "the routes exist as v1alpha2",

@@ -271,6 +271,15 @@ class KubernetesWorld(World):
     def get(self, kind, name):
         return self.api.get(plural(kind), name, self.namespace)
 
+    def await_established(self, name):
+        """Waits for a new CRD. `kubectl wait` would fail while the CRD's list of conditions is still null."""
+
+        def established():
+            conditions = self.get("CustomResourceDefinition", name)["status"].get("conditions") or []
+            return any(c["type"] == "Established" and c["status"] == "True" for c in conditions)
+
+        eventually(established, f"the CRD {name} is established")
+
     def secret(self, name):
         found = self.get("Secret", name)
         return found and {key: base64.b64decode(value) for key, value in found.get("data", {}).items()}
