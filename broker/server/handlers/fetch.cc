@@ -417,13 +417,19 @@ void CountRackBytes(const FetchComponents& components, const FetchRequest& reque
   (rack.empty() ? counters.unknown : known).Increment(bytes);
 }
 
-// Adds the endpoints of the new leaders that the response names (KIP-951).
-void AddLeaderEndpoints(const RequestContext& context, const FetchComponents& components,
-                        FetchResponse* response) {
+// A response may name a new leader only together with its endpoint (KIP-951). This function adds the
+// endpoints, or removes the leaders from a version that has no field for them. Apache Kafka does the same,
+// and kafka-python exits if a response names a broker that it does not know yet.
+void CompleteLeaderHints(const RequestContext& context, const FetchComponents& components,
+                         FetchResponse* response) {
   metadata::ImagePtr image;
-  for (const auto& topic : response->responses) {
-    for (const auto& partition : topic.partitions) {
+  for (auto& topic : response->responses) {
+    for (auto& partition : topic.partitions) {
       if (partition.current_leader.leader_id < 0) continue;
+      if (context.api_version < kFirstVersionWithNodeEndpoints) {
+        partition.current_leader = {};
+        continue;
+      }
       if (image == nullptr) image = components.metadata.Current();
       AddNodeEndpoint(*image, context.connection.listener_name, NodeId(partition.current_leader.leader_id),
                       &response->node_endpoints);
@@ -567,8 +573,7 @@ env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest
         use.session->MarkIdle(item.request.key, item.partition->change_counter(), item.fetched.changes);
     }
   }
-  if (context.api_version >= kFirstVersionWithNodeEndpoints)
-    AddLeaderEndpoints(context, components, &response);
+  CompleteLeaderHints(context, components, &response);
   co_return response;
 }
 

@@ -80,6 +80,16 @@ TEST_F(ReplicationHandlersTest, LostLeadershipReturnsNewLeaderEndpoint) {
   EXPECT_EQ(fetch->response->node_endpoints.front().port, 9092);
 }
 
+TEST_F(ReplicationHandlersTest, AFetchVersionWithoutEndpointsNamesNoNewLeader) {
+  Elect(NodeId(2), {2, 3}, 1, 1);
+  Settle();
+  const auto fetch = Fetch(NewFollowerFetch(3, 0), /*version=*/15);
+  ASSERT_TRUE(fetch->response);
+  EXPECT_EQ(Only(*fetch).error_code, Code(ErrorCode::kFencedLeaderEpoch));
+  EXPECT_EQ(Only(*fetch).current_leader.leader_id, -1);
+  EXPECT_EQ(Only(*fetch).current_leader.leader_epoch, -1);
+}
+
 TEST_F(ReplicationHandlersTest, AnIsrBelowTheMinimumRefusesAcksAll) {
   auto config = std::make_shared<storage::LogConfig>();
   config->min_insync_replicas = 2;
