@@ -44,12 +44,12 @@ StatusOr<ProcessConfig> LoadProcessConfig(env::FileSystem& file_system, const Co
 
 void FitIntoMemoryLimit(std::optional<int64_t> limit_bytes, server::BrokerConfig& config) {
   if (!limit_bytes) return;
-  config.max_state_budget_bytes = *limit_bytes / 2;
+  config.usable_memory_bytes = *limit_bytes;
   if (config.queued_max_request_bytes > 0 || *limit_bytes / 4 >= server::kDefaultMemoryBudgetBytes) return;
   config.queued_max_request_bytes = *limit_bytes / 4;
   log::Info("config",
-            "The default of queued.max.request.bytes is {} MiB, which is a quarter of the container's memory "
-            "limit.",
+            "The default of queued.max.request.bytes is {} MiB, which is a quarter of the memory that the "
+            "broker may use.",
             config.queued_max_request_bytes >> 20);
 }
 

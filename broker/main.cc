@@ -170,7 +170,7 @@ int Main(int argc, char** argv, char** variables) {
     const Status planned = RunBackupPlan(*line, *config);
     return planned.ok() ? 0 : Fail(planned);
   }
-  if (serve) FitIntoMemoryLimit(env::ReadResourceLimits().memory_bytes, config->config);
+  if (serve) FitIntoMemoryLimit(env::UsableMemoryBytes(env::ReadResourceLimits()), config->config);
   const server::BrokerConfig& own = config->config;
   env::PosixEnv posix({.event_loops = own.dohle_event_loops,
                        .io_threads = own.dohle_io_threads > 0 ? own.dohle_io_threads : 8,

@@ -35,7 +35,7 @@ DirectorySummary DescribeOfflineDirectory(env::FileSystem& file_system, const st
 }  // namespace
 
 LogDirectories::LogDirectories(env::Env& env, storage::LogRegistry& logs, const PartitionRegistry& partitions,
-                               int threads, uint64_t max_dirty_bytes)
+                               int threads, PacingLimits pacing)
     : env_(env), logs_(logs), partitions_(partitions), threads_(threads) {
   for (const auto& directory : logs_.directories()) {
     reserves_.try_emplace(directory->id(), env_.file_system, directory->path());
@@ -44,8 +44,8 @@ LogDirectories::LogDirectories(env::Env& env, storage::LogRegistry& logs, const 
       ++storage_errors_;
       env::Spawn(*env_.executors.front(), TakeOffline(id, std::move(failure)));
     };
-    pacers_[directory->id()] = std::make_shared<DiskPacer>(directory->path(), PacingLimits(max_dirty_bytes),
-                                                           env_.blocking_pool, env_.clock, on_failure);
+    pacers_[directory->id()] =
+        std::make_shared<DiskPacer>(directory->path(), pacing, env_.blocking_pool, env_.clock, on_failure);
   }
 }
 

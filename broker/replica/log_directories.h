@@ -36,9 +36,9 @@ struct OfflineDirectories {
 class LogDirectories : public StorageListener {
  public:
   // `env`, `logs` and `partitions` must outlive this object. `threads` I/O threads close the logs at
-  // shutdown. `max_dirty_bytes` is dohle.log.max.dirty.bytes.
+  // shutdown. `pacing` applies to each directory.
   LogDirectories(env::Env& env, storage::LogRegistry& logs, const PartitionRegistry& partitions, int threads,
-                 uint64_t max_dirty_bytes = PacingLimits::kDefaultDirtyBytes);
+                 PacingLimits pacing = PacingLimits(PacingLimits::kDefaultDirtyBytes));
   ~LogDirectories() override;
 
   // Sets the function that ReportIfAllFailed() calls. Call it before any log is loaded.

@@ -169,7 +169,7 @@ ReplicaSet::ReplicaSet(ReplicaSetOptions options, env::Env& env, storage::LogReg
       env_(env),
       partitions_(partitions),
       log_config_of_(std::move(log_config_of)),
-      directories_(env, logs, partitions, options_.recovery_threads(), options_.max_dirty_bytes) {
+      directories_(env, logs, partitions, options_.recovery_threads(), options_.pacing) {
   directories_.set_on_offline(
       [this](std::shared_ptr<Partition> partition) { return StopFetching(fetchers_, std::move(partition)); });
 }

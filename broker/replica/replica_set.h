@@ -33,7 +33,7 @@ struct ReplicaSetOptions {
   std::function<int()> recovery_threads = [] { return 2; };
   // Returns num.replica.fetchers. If it is null, the number is fixed.
   std::function<int()> fetchers_per_leader;
-  uint64_t max_dirty_bytes = PacingLimits::kDefaultDirtyBytes;  // dohle.log.max.dirty.bytes
+  PacingLimits pacing{PacingLimits::kDefaultDirtyBytes};  // These limits apply to each log directory.
   // Returns the memory limit of the cleaner's offset map. It is called at the start of each compaction.
   std::function<uint64_t()> cleaner_memory_bytes = [] { return uint64_t{128} << 20; };
   IoThrottle::Rate cleaner_rate;  // log.cleaner.io.max.bytes.per.second. Null means no limit.

@@ -67,7 +67,7 @@ server::ControllerChannelOptions ToChannelOptions(const server::BrokerConfig& co
 
 coordinator::GroupConfig ToGroupConfig(const server::BrokerConfig& config) {
   coordinator::GroupConfig groups{config};
-  groups.max_bytes = std::min(groups.max_bytes, static_cast<size_t>(config.max_state_budget_bytes));
+  groups.max_bytes = std::min(groups.max_bytes, static_cast<size_t>(config.max_state_budget_bytes()));
   groups.max_bytes_per_address = groups.max_bytes / 2;
   const server::GroupProtocolsConfig& consumer = config.group_protocols;
   groups.consumer_assignors = consumer.assignors;

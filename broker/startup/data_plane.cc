@@ -54,7 +54,9 @@ void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
   options.fetchers_per_leader = [this] {
     return components_.live_config.Current()->config.num_replica_fetchers;
   };
-  options.max_dirty_bytes = static_cast<uint64_t>(config_.dohle_log_max_dirty_bytes);
+  options.pacing = replica::PacingLimits(
+      static_cast<uint64_t>(config_.dohle_log_max_dirty_bytes),
+      static_cast<uint64_t>(config_.usable_memory_bytes) / std::max<size_t>(config_.log_dirs.size(), 1));
   options.incarnation_id = incarnation_id;
   options.replication = &replication_;
   options.flush_times = {&env_.clock, components_.metrics.log_flush_time_us};

@@ -46,7 +46,7 @@ SharePlane::SharePlane(env::Env& env, Components components, const Uuid& incarna
                     },
                     std::bind_front(&PruneShareStateLog, &components.partitions), env.executors,
                     std::min(coordinator::ShareCoordinator::kDefaultMaxBytes,
-                             static_cast<size_t>(config_.config.max_state_budget_bytes))}),
+                             static_cast<size_t>(config_.config.max_state_budget_bytes()))}),
       channel_(config_.config.node_id, env),
       persister_({config_.config.node_id, config_.config.listeners.inter_broker_listener, env.clock,
                   components.metadata, coordinator_, channel_,
@@ -62,7 +62,7 @@ SharePlane::SharePlane(env::Env& env, Components components, const Uuid& incarna
                       std::bind_front(&server::FindOffsetOfTime, partitions_, std::ref(components.workers),
                                       std::cref(env.clock)),
                       std::min(server::ShareLeaderContext::kDefaultMaxMemoryBytes,
-                               config_.config.max_state_budget_bytes)},
+                               config_.config.max_state_budget_bytes())},
       sessions_(std::make_shared<server::ShareSessions>(
           static_cast<size_t>(config_.config.group_share_max_share_sessions))) {}
 

@@ -21,7 +21,7 @@ server::MarkerChannel::Options ToMarkerChannelOptions(const TransactionPlane::Co
 
 coordinator::TransactionConfig ToTransactionConfig(const server::BrokerConfig& settings) {
   coordinator::TransactionConfig config{settings};
-  config.max_bytes = std::min(config.max_bytes, static_cast<size_t>(settings.max_state_budget_bytes));
+  config.max_bytes = std::min(config.max_bytes, static_cast<size_t>(settings.max_state_budget_bytes()));
   config.max_bytes_per_address = config.max_bytes / 2;
   return config;
 }

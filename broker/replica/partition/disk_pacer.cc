@@ -21,6 +21,9 @@ constexpr absl::Duration kMaxForegroundPause = absl::Seconds(1);
 // each of many leaders after every pause, so a shorter pause would not limit their total rate.
 constexpr absl::Duration kMaxBackgroundPause = absl::Seconds(10);
 constexpr int kPauseToBacklogAgeRatio = 4;
+constexpr absl::Duration kLongestBurst = absl::Seconds(10);
+// By default, Linux starts to block writers when 15 % of the available memory is dirty.
+constexpr uint64_t kMemoryPerDirtyByte = 16;
 constexpr uint64_t kTurnsPerBackgroundTurn = 4;
 // If an append takes kSlowAppend, all appends in the directory run on I/O threads instead of event loops for
 // the next kSlowDiskPeriod.
@@ -33,13 +36,22 @@ double RatioOf(uint64_t part, uint64_t whole) {
 
 }  // namespace
 
-PacingLimits::PacingLimits(uint64_t dirty_bytes)
+PacingLimits::PacingLimits(uint64_t dirty_bytes, uint64_t memory_bytes)
     : directory_bytes(dirty_bytes),
       writer_bytes(dirty_bytes / 8),
       window_bytes(dirty_bytes / 32),
       turn_bytes(std::min(dirty_bytes / 128, kMaxTurnBytes)),
+      burst_bytes(std::max(memory_bytes / kMemoryPerDirtyByte, dirty_bytes) - dirty_bytes),
       step_bytes(turn_bytes / 16) {
   DOHLE_CHECK(step_bytes > 0);
+  if (burst_bytes / 8 >= dirty_bytes) burst_bytes = 8 * dirty_bytes;
+}
+
+uint64_t PacingLimits::AbsorbedBytes(uint64_t written_bytes, absl::Duration busy_for) const {
+  // With the square, the writers keep at least two thirds of the disk's speed while the backlog shrinks again.
+  const double remaining = std::max(0.0, 1 - absl::FDivDuration(busy_for, kLongestBurst));
+  return static_cast<uint64_t>(
+      std::min(static_cast<double>(written_bytes) * remaining * remaining, static_cast<double>(burst_bytes)));
 }
 
 absl::Duration PacingLimits::Pause(uint64_t bytes, uint64_t own_bytes, uint64_t all_bytes, size_t writers,
@@ -149,12 +161,22 @@ absl::Duration DiskPacer::Add(const std::shared_ptr<Account>& account, Range ran
   if (bytes > limits_.window_bytes &&
       queue.backlog_bytes - account->backlog_bytes() < limits_.directory_bytes)
     longest = std::min(longest, kPauseToBacklogAgeRatio * (clock_.Now() - account->active_since));
-  const absl::Duration pause =
-      limits_.Pause(bytes, account->backlog_bytes() / account->weight(),
-                    queue.backlog_bytes / account->weight(), queue.turns.size(), longest);
+  const bool starts = !std::exchange(pumping_, true);
+  if (starts) {
+    pumping_since_ = clock_.Now();
+    pumped_bytes_ = 0;
+  }
+  // Each writer's backlog belongs to the burst in the same proportion.
+  const uint64_t absorbed =
+      &queue == &foreground_ ? limits_.AbsorbedBytes(pumped_bytes_, clock_.Now() - pumping_since_) : 0;
+  const double share = std::max(0.0, 1 - RatioOf(absorbed, queue.backlog_bytes));
+  const auto counted = [&](uint64_t backlog) {
+    return static_cast<uint64_t>(static_cast<double>(backlog) * share) / account->weight();
+  };
+  const absl::Duration pause = limits_.Pause(bytes, counted(account->backlog_bytes()),
+                                             counted(queue.backlog_bytes), queue.turns.size(), longest);
   if (pause > absl::ZeroDuration() && &queue == &foreground_)
     paused_until_ = std::max(paused_until_, clock_.Now() + pause);
-  const bool starts = !std::exchange(pumping_, true);
   lock.Unlock();
   if (starts) pump_pool_.Submit([self = shared_from_this()] { self->Pump(); });
   return pause;
@@ -220,6 +242,7 @@ void DiskPacer::Pump() {
   if (&QueueOf(account) == &foreground_ || began < paused_until_) busy_time_ += step_began_ - began;
   account.in_flight_bytes -= oldest.range.length;
   in_flight_bytes_ -= oldest.range.length;
+  pumped_bytes_ += oldest.range.length;
   QueueOf(account).backlog_bytes -= oldest.range.length;
   account.active = account.has_turn || account.in_flight_bytes > 0;
   pumping_ = !stopped_ && (in_flight_bytes_ > 0 || !foreground_.turns.empty() || !background_.turns.empty());

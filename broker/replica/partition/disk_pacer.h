@@ -6,6 +6,9 @@
 // long disk queue. The bytes of a writer that still wait for the disk are its backlog. A writer whose backlog
 // is too large must pause.
 //
+// If the disk was idle, the page cache first absorbs a burst. For a few seconds, clients may then write faster than
+// the disk. PacingLimits::AbsorbedBytes() limits how much such a burst can delay other writers.
+//
 // Every task that appends to segments uses a PacedWriter: leaders, followers, restores, compaction, repairs,
 // moves between log directories and recalls from tiered storage. Background writers, for which no client
 // waits, have a separate queue. They get a quarter of the turns while clients need the disk, so that they
@@ -32,8 +35,17 @@ namespace dohle::replica {
 // The sizes that follow from dohle.log.max.dirty.bytes. The comments give the values for its default.
 struct PacingLimits {
   static constexpr uint64_t kDefaultDirtyBytes = 128 << 20;
-  // `dirty_bytes` must be at least 2048.
-  explicit PacingLimits(uint64_t dirty_bytes);
+  // `dirty_bytes` must be at least 2048. `memory_bytes` is the directory's share of the memory that the broker
+  // may use, including the page cache. Without it, no burst is absorbed.
+  explicit PacingLimits(uint64_t dirty_bytes, uint64_t memory_bytes = 0);
+
+  // Returns the part of the clients' backlog that causes no pause, because it belongs to a burst. The disk has been
+  // working without a break for `busy_for`, and has written `written_bytes` in that time.
+  //
+  // A flush must write the whole backlog, and other syncs can wait behind it. The result is therefore at most what
+  // this disk writes in about a second and a half. It falls back to zero gradually within ten seconds, so a lasting
+  // overload has the usual small backlog.
+  uint64_t AbsorbedBytes(uint64_t written_bytes, absl::Duration busy_for) const;
 
   // Returns how long a writer must pause after it has appended `bytes`. `own_bytes` is the backlog of that
   // writer, and `all_bytes` is the total backlog of the directory's `writers` writers.
@@ -48,6 +60,7 @@ struct PacingLimits {
   uint64_t writer_bytes;     // The backlog at which a single writer pauses (16 MiB).
   uint64_t window_bytes;     // The amount that is in flight to the disk (4 MiB).
   uint64_t turn_bytes;       // The amount that a writer writes back in one turn (1 MiB).
+  uint64_t burst_bytes;      // The largest result of AbsorbedBytes() (1 GiB, or less with little memory).
   uint64_t step_bytes;       // A writer reports to the pacer only after this amount (64 KiB).
 };
 
@@ -143,6 +156,9 @@ class DiskPacer : public std::enable_shared_from_this<DiskPacer> {
   absl::Duration busy_time_ ABSL_GUARDED_BY(mutex_);
   env::MonotonicTime paused_until_ ABSL_GUARDED_BY(mutex_);  // The end of the foreground writers' last pause.
   bool pumping_ ABSL_GUARDED_BY(mutex_) = false;
+  // While `pumping_` is true, these are the time at which it became true, and the bytes written back since then.
+  env::MonotonicTime pumping_since_ ABSL_GUARDED_BY(mutex_);
+  uint64_t pumped_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

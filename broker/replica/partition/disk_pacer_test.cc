@@ -22,6 +22,17 @@ TEST(PacingLimitsTest, OnlyWritersWithALargeBacklogPause) {
   EXPECT_EQ(limits.Pause(200, UINT64_MAX, UINT64_MAX, 1), absl::Seconds(1));
 }
 
+TEST(PacingLimitsTest, ABurstMustFitInMemory) {
+  const uint64_t mib = 1 << 20, gib = 1 << 30;
+  const auto absorbed = [](uint64_t memory_bytes) {
+    return PacingLimits(PacingLimits::kDefaultDirtyBytes, memory_bytes)
+        .AbsorbedBytes(100 * gib, absl::Seconds(1));
+  };
+  EXPECT_EQ(absorbed(2 * gib), 0U);
+  EXPECT_EQ(absorbed(8 * gib), 384 * mib);
+  EXPECT_EQ(absorbed(INT64_MAX), gib);
+}
+
 // Records the operations on directories that do not run on this pool.
 class AuditedDisk : public env::SimFileSystem, public env::BlockingPool {
  public:
@@ -98,7 +109,7 @@ class DiskPacerTest : public LeadTest, public StorageListener {
   AuditedDisk disk_{node_};
   Status failure_;
   const PacingLimits limits_{kDirtyBytes};
-  const std::shared_ptr<DiskPacer> pacer_ = std::make_shared<DiskPacer>(
+  std::shared_ptr<DiskPacer> pacer_ = std::make_shared<DiskPacer>(
       "/", limits_, disk_, node_.env().clock, [this](Status failure) { failure_ = std::move(failure); });
 };
 
@@ -122,6 +133,31 @@ TEST_F(DiskPacerTest, AHeavyWriterRunsAtTheSpeedOfTheDiskAndDelaysNoSmallWriter)
   ASSERT_TRUE(Run(heavy->flusher().Flush(0)).ok());
   ASSERT_TRUE(Run(small->flusher().Flush(0)).ok());
   EXPECT_EQ(pacer_->backlog_bytes(), 0U);
+}
+
+TEST_F(DiskPacerTest, ABurstIsAbsorbedButALastingOverloadIsNot) {
+  const PacingLimits limits(kDirtyBytes, /*memory_bytes=*/1 << 30);
+  pacer_ = std::make_shared<DiskPacer>("/", limits, disk_, node_.env().clock, [](Status) {});
+  const auto heavy = NewLeader(1), small = NewLeader(2);
+  // The disk writes one turn in 2 ms, so it needs a second for the burst.
+  const auto write_for = [&](int disk_seconds) {
+    return AppendBytes(heavy, 4 * limits.turn_bytes, 125 * disk_seconds);
+  };
+  env::MonotonicTime began = world_.now();
+  ASSERT_TRUE(Run(write_for(1)).ok());
+  EXPECT_LT(world_.now() - began, absl::Milliseconds(600));
+
+  began = world_.now();
+  const auto written = Begin(write_for(11));
+  while (!written->has_value()) {
+    const env::MonotonicTime sent = world_.now();
+    ASSERT_TRUE(Run(AppendBytes(small, 20)).ok());
+    EXPECT_LE(world_.now() - sent, absl::Milliseconds(3));
+    EXPECT_LE(pacer_->backlog_bytes(), 1.6 * 500 * limits.turn_bytes);
+    if (world_.now() - began > absl::Seconds(10)) EXPECT_LE(pacer_->backlog_bytes(), 2 * limits.writer_bytes);
+    world_.RunFor(absl::Milliseconds(50));
+  }
+  EXPECT_GT(world_.now() - began, absl::Seconds(11));
 }
 
 TEST_F(DiskPacerTest, ALargeAppendPausesOnlyIfTheDiskIsBehind) {

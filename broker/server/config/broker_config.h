@@ -60,9 +60,12 @@ struct BrokerConfig : kafka::BrokerSettings {
   // Whether this node sends and watches pings, which detect a silent failure before the timeouts do. It is false
   // if broker.session.timeout.ms or controller.quorum.fetch.timeout.ms is set, even to its default.
   bool pings_enabled = false;
-  // No coordinator, nor the delivery to share groups, may have a larger memory budget. The value follows from the
-  // container's memory limit, and not from a setting.
-  int64_t max_state_budget_bytes = INT64_MAX;
+  // The memory that the broker may use, including the page cache. It is the container's limit or else the machine's
+  // memory, and no setting changes it.
+  int64_t usable_memory_bytes = INT64_MAX;
+
+  // No coordinator, nor the delivery to share groups, may have a larger memory budget.
+  int64_t max_state_budget_bytes() const { return usable_memory_bytes / 2; }
 };
 
 // Returns whether cordoned.log.dirs covers `directory`, which then accepts no new replicas (KIP-1066). The path

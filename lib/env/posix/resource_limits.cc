@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cmath>
@@ -78,6 +79,11 @@ int UsableCores(const ResourceLimits& limits) {
                      : static_cast<int>(std::thread::hardware_concurrency());
   if (limits.cores) cores = std::min(cores, std::ceil(*limits.cores));
   return std::max(static_cast<int>(cores), 1);
+}
+
+int64_t UsableMemoryBytes(const ResourceLimits& limits) {
+  const int64_t pages = ::sysconf(_SC_PHYS_PAGES);
+  return std::min(limits.memory_bytes.value_or(INT64_MAX), pages > 0 ? pages * ::getpagesize() : INT64_MAX);
 }
 
 ProcessorTimes ReadProcessorTimes(int event_loops) {

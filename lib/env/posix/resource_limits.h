@@ -23,6 +23,9 @@ ResourceLimits ReadResourceLimits(const std::string& root = "");
 // number of cores in the process's affinity mask, or its CPU limit rounded up if that is lower.
 int UsableCores(const ResourceLimits& limits);
 
+// Returns the size of the machine's memory, or the process's memory limit if that is lower.
+int64_t UsableMemoryBytes(const ResourceLimits& limits);
+
 // Returns the current times of this process, and its current CPU limit or else the number of cores in its affinity
 // mask. The threads of the first `event_loops` event loops are reported. It reads a file for each thread of the process.
 ProcessorTimes ReadProcessorTimes(int event_loops);
