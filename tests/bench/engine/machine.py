@@ -23,6 +23,12 @@ def total_cpu_s():
     return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
 
 
+def accepted_connections():
+    """Returns the number of TCP connections that have been accepted in this network namespace."""
+    names, values = re.findall(r"^Tcp: (.*)", pathlib.Path("/proc/net/snmp").read_text(), re.MULTILINE)
+    return int(values.split()[names.split().index("PassiveOpens")])
+
+
 def compiler_cpu_s(pids):
     """Returns the CPU time that the JIT compiler threads of the processes have used."""
     ticks = 0

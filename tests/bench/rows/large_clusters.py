@@ -70,6 +70,10 @@ class LargeCluster:
     def _pid(self, broker):
         return node_pid(self.operator.directory / ".dohle", f"bench-broker-{broker}")
 
+    def _poll_s(self):
+        # The operator must encode all its Topics for each poll.
+        return len(self.topics) / 1000 + 0.1
+
     def _await_settled(self, generation=0):
         """Waits until the Cluster has at least this generation, is in sync, and has no planned steps."""
 
@@ -83,8 +87,7 @@ class LargeCluster:
             idle = status.get("underReplicatedPartitions") == 0 and not status.get("plan")
             return idle and ready(cluster) and cluster["metadata"]["generation"] >= generation
 
-        # The operator must encode all its Topics for each poll.
-        eventually(settled, "the Cluster has settled", CHANGE_S, len(self.topics) / 1000 + 0.1)
+        eventually(settled, "the Cluster has settled", CHANGE_S, self._poll_s())
 
     def _apply(self):
         """Writes the changed spec, and returns the seconds until the operator has carried it out."""
@@ -188,6 +191,14 @@ class LargeCluster:
             "operator_mib": machine.resident_mib([operator]),
         }
 
+    def resting_cores(self, seconds):
+        """Returns the cores that the machine uses while the benchmark polls an unchanged Cluster."""
+        began, began_cpu_s = time.monotonic(), machine.total_cpu_s()
+        while time.monotonic() - began < seconds:
+            self._await_settled()
+            time.sleep(self._poll_s())
+        return (machine.total_cpu_s() - began_cpu_s) / (time.monotonic() - began)
+
     def scrape(self):
         """Scrapes one broker after the other, and checks that they publish every lag exactly once."""
 
@@ -289,18 +300,42 @@ def _curve(trial):
 def _change(trial, brokers, change, **layout):
     with new_directory(trial.directory) as directory, LargeCluster(directory, brokers, **layout) as cluster:
         cluster.fill()
+        resting_cores = cluster.resting_cores(trial.sizes.idle_window_s / 5)
         trial.say(f"Changing {brokers} brokers.")
-        began_cpu_s = machine.total_cpu_s()
-        result = {**change(cluster), "cpu_s": machine.total_cpu_s() - began_cpu_s}
+        began_cpu_s, connections = machine.total_cpu_s(), machine.accepted_connections()
+        result = {
+            **change(cluster),
+            "cpu_s": machine.total_cpu_s() - began_cpu_s,
+            "resting_cores": resting_cores,
+            "connections": machine.accepted_connections() - connections,
+        }
         trial.say(f"Changed {brokers} brokers: {result}")
         return result
 
 
 def _compare(trial, brokers, change, key, **layout):
     """Measures the same change of a large Cluster and of one with three brokers."""
-    large, small = (_change(trial, count, change, **layout) for count in (brokers, 3))
-    times = {"large_s": large[key], "small_s": small[key], "ratio": large[key] / small[key]}
-    return [{**times, "large_cpu_s": large["cpu_s"], "small_cpu_s": small["cpu_s"]}]
+    result = {}
+    for size, count in (("large", brokers), ("small", 3)):
+        changed = _change(trial, count, change, **layout)
+        result[f"{size}_s"] = changed[key]
+        result[f"{size}_cpu_s"] = changed["cpu_s"]
+        result[f"{size}_resting_cpu_s"] = changed["resting_cores"] * changed[key]
+        result[f"{size}_connections"] = changed["connections"]
+    return [{**result, "ratio": result["large_s"] / result["small_s"]}]
+
+
+def _cost_rows(small, large):
+    """Returns the rows for the costs in the result of _compare(). The arguments name the two changes."""
+    return [
+        Row(title.format(change), f"{size}_{key}", unit)
+        for title, key, unit in (
+            ("CPU time of the {}", "cpu_s", "CPU-s"),
+            ("CPU time of an idle cluster for as long as the {}", "resting_cpu_s", "CPU-s"),
+            ("New connections during the {}", "connections", ""),
+        )
+        for size, change in (("small", small), ("large", large))
+    ]
 
 
 def _growth(trial):
@@ -392,8 +427,7 @@ BENCHMARKS = [
             Row("Growth from 3 to 4 brokers", "small_s", "s"),
             Row("Growth from 30 to 40 brokers", "large_s", "s"),
             Row("Ratio of the two growths", "ratio", "times", limit=2),
-            Row("CPU time of the growth from 3 to 4 brokers", "small_cpu_s", "CPU-s"),
-            Row("CPU time of the growth from 30 to 40 brokers", "large_cpu_s", "CPU-s"),
+            *_cost_rows("growth from 3 to 4 brokers", "growth from 30 to 40 brokers"),
         ],
         servers=("dohle",),
         slow=True,
@@ -417,8 +451,7 @@ BENCHMARKS = [
             Row("Rolling restart of 3 brokers in three zones", "small_s", "s"),
             Row("Rolling restart of 60 brokers in three zones", "large_s", "s"),
             Row("Ratio of the two restarts", "ratio", "times", limit=3),
-            Row("CPU time of the restart of 3 brokers", "small_cpu_s", "CPU-s"),
-            Row("CPU time of the restart of 60 brokers", "large_cpu_s", "CPU-s"),
+            *_cost_rows("restart of 3 brokers", "restart of 60 brokers"),
         ],
         servers=("dohle",),
         slow=True,
