@@ -16,6 +16,7 @@ SECTIONS = (
     "apache-tools",
     "security",
     "transactions",
+    "routine-requests",
     "cold-read",
     "busy-client",
     "command-line",
