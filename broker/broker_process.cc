@@ -42,11 +42,10 @@ StatusOr<ProcessConfig> LoadProcessConfig(env::FileSystem& file_system, const Co
   return ProcessConfig{std::move(config), std::move(adapted), absl::Seconds(*seconds)};
 }
 
-void FitIntoMemoryLimit(std::optional<int64_t> limit_bytes, server::BrokerConfig& config) {
-  if (!limit_bytes) return;
-  config.usable_memory_bytes = *limit_bytes;
-  if (config.queued_max_request_bytes > 0 || *limit_bytes / 4 >= server::kDefaultMemoryBudgetBytes) return;
-  config.queued_max_request_bytes = *limit_bytes / 4;
+void FitIntoMemoryLimit(int64_t limit_bytes, server::BrokerConfig& config) {
+  config.usable_memory_bytes = limit_bytes;
+  if (config.queued_max_request_bytes > 0 || limit_bytes / 4 >= server::kDefaultMemoryBudgetBytes) return;
+  config.queued_max_request_bytes = limit_bytes / 4;
   log::Info("config",
             "The default of queued.max.request.bytes is {} MiB, which is a quarter of the memory that the "
             "broker may use.",

@@ -29,7 +29,7 @@ StatusOr<ProcessConfig> LoadProcessConfig(env::FileSystem& file_system, const Co
                                           const server::Environment& environment, std::string mount_info);
 
 // Lowers the default memory budgets, with which one kind of request or state alone could fill a small container.
-void FitIntoMemoryLimit(std::optional<int64_t> limit_bytes, server::BrokerConfig& config);
+void FitIntoMemoryLimit(int64_t limit_bytes, server::BrokerConfig& config);
 
 // Returns the exit code of a command that has failed with `error`.
 int ExitCodeOfError(const Status& error);

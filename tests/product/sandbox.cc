@@ -161,7 +161,8 @@ Status Sandbox::StartProgram() {
   if (line.command != CommandLine::Command::kServe)
     return InvalidArgumentError("the simulation cannot run this command in a Pod");
   server::BrokerConfig& config = program_->config->config.config;
-  FitIntoMemoryLimit(api::ParseQuantity(k8s::FindString(*container_, "resources.limits.memory")), config);
+  if (const auto limit = api::ParseQuantity(k8s::FindString(*container_, "resources.limits.memory")))
+    FitIntoMemoryLimit(*limit, config);
   constexpr std::string_view kFormatTag = ":format-";
   if (const size_t tag = image.find(kFormatTag); tag != std::string::npos)
     config.max_format_level = ParseNumber<int16_t>(image.substr(tag + kFormatTag.size())).value_or(0);
