@@ -72,7 +72,9 @@ std::string UnknownCommand(const std::vector<Subject>& subjects, const SortedWor
 }
 
 bool AllowsArgumentCount(std::string_view usage, size_t count) {
-  const size_t required = NonEmptyParts(usage.substr(0, usage.find('[')), ' ').size();
+  // Only the first argument can be optional while a later one is required.
+  const std::string_view rest = usage.starts_with("[CLUSTER]") ? usage.substr(usage.find(']') + 1) : usage;
+  const size_t required = NonEmptyParts(rest.substr(0, rest.find('[')), ' ').size();
   return count >= required && (usage.find("...") != usage.npos || count <= NonEmptyParts(usage, ' ').size());
 }
 

@@ -29,9 +29,22 @@ StatusOr<std::vector<std::string>> ParseBrokers(std::vector<std::string> words) 
   return words;
 }
 
+bool AcceptsAll(Action action) {
+  return action == Action::kRestart || action == Action::kStop || action == Action::kStart;
+}
+
+bool NeedsNodes(Action action) { return AcceptsAll(action) || action == Action::kReplaceVolumes; }
+
+// Returns true if the first of `words` is the name of a Cluster. Such a name starts with a letter, so it is no id.
+bool StartsWithCluster(Action action, const std::vector<std::string>& words) {
+  if (words.empty()) return false;
+  if (NeedsNodes(action) && words.size() == 1) return false;
+  return !IsBrokerId(words[0]) || !(NeedsNodes(action) || action == Action::kLogs);
+}
+
 Status RejectUnusedFlags(Action action, const cli::Invocation& invocation) {
-  DOHLE_RETURN_IF_ERROR(
-      RejectFlagsForBrokers(invocation, invocation.arguments.empty() && action != Action::kImport));
+  DOHLE_RETURN_IF_ERROR(RejectFlagsForBrokers(
+      invocation, !StartsWithCluster(action, invocation.arguments) && action != Action::kImport));
   if (action == Action::kReport || invocation.Value("--output") != "json") return OkStatus();
   return absl::InvalidArgumentError(
       "this command has no JSON output. Use the command `resource get clusters -o json`");
@@ -77,30 +90,31 @@ StatusOr<PluginCommand> ReadPluginCommand(Action action, const cli::Invocation& 
                         .ns = invocation.Value("--namespace"),
                         .kubeconfig = invocation.Value("--kubeconfig"),
                         .context = invocation.Value("--context")};
-  const std::vector<std::string>& words = invocation.arguments;
-  if (words.empty()) return command;
-  command.cluster = words[0];
-  if (command.action == Action::kImport && LooksLikeFileName(command.cluster)) {
+  std::vector<std::string> words = invocation.arguments;
+  if (StartsWithCluster(action, words)) {
+    command.cluster = words.front();
+    words.erase(words.begin());
+  }
+  if (action == Action::kImport && LooksLikeFileName(command.cluster)) {
     return InvalidArgumentError(
         "expected the name of a Kafka resource, but \"{}\" looks like a file name. To read the "
         "file, use -f {}",
         command.cluster, command.cluster);
   }
-  if (const auto pod = SplitPodName(words[0]); pod && action == Action::kLogs && words.size() == 1) {
+  if (const auto pod = SplitPodName(command.cluster);
+      pod && action == Action::kLogs && invocation.arguments.size() == 1) {
     command.cluster = pod->first;
     command.brokers = {pod->second};
-  } else if (action == Action::kLogs && words.size() == 1 && IsBrokerId(words[0])) {
-    command.cluster.clear();  // The name of a Cluster starts with a letter.
-    DOHLE_ASSIGN_OR_RETURN(command.brokers, ParseBrokers(words));
-  } else if (command.action == Action::kApprove) {
-    command.plan_id = words[1];
-  } else if (command.action == Action::kOpenWindow && words.size() > 1) {
-    DOHLE_ASSIGN_OR_RETURN(command.window_length, ParseWindowLength(words[1]));
-  } else if ((action == Action::kRestart || action == Action::kStop || action == Action::kStart) &&
-             words.size() == 2 && words[1] == "all") {
+  } else if (action == Action::kApprove) {
+    command.plan_id = words.front();
+  } else if (action == Action::kOpenWindow && !words.empty()) {
+    DOHLE_ASSIGN_OR_RETURN(command.window_length, ParseWindowLength(words.front()));
+  } else if (AcceptsAll(action) && words.size() == 1 && words.front() == "all") {
     command.all = true;
+  } else if (words.size() > 1 && action != Action::kStop && action != Action::kStart) {
+    return absl::InvalidArgumentError("this command accepts only one broker id. Run it once for each broker");
   } else {
-    DOHLE_ASSIGN_OR_RETURN(command.brokers, ParseBrokers({words.begin() + 1, words.end()}));
+    DOHLE_ASSIGN_OR_RETURN(command.brokers, ParseBrokers(std::move(words)));
   }
   return command;
 }

@@ -29,10 +29,17 @@ TEST(PluginArgumentsTest, ReadsBrokersAndPlans) {
   EXPECT_EQ(ReadPluginCommand(Action::kApprove, {{"main", "3f"}, {}})->plan_id, "3f");
 }
 
-TEST(PluginArgumentsTest, LogsAcceptsABrokerWithoutItsCluster) {
-  const StatusOr<PluginCommand> command = ReadPluginCommand(Action::kLogs, {{"2"}, {}});
-  EXPECT_EQ(command->cluster, "");
-  EXPECT_THAT(command->brokers, ElementsAre("2"));
+TEST(PluginArgumentsTest, AcceptsABrokerWithoutItsCluster) {
+  for (const Action action : {Action::kLogs, Action::kRestart, Action::kStop, Action::kReplaceVolumes}) {
+    const StatusOr<PluginCommand> command = ReadPluginCommand(action, {{"2"}, {}});
+    EXPECT_EQ(command->cluster, "");
+    EXPECT_THAT(command->brokers, ElementsAre("2"));
+  }
+  EXPECT_THAT(ReadPluginCommand(Action::kStart, {{"0", "2"}, {}})->brokers, ElementsAre("0", "2"));
+  EXPECT_EQ(ReadPluginCommand(Action::kRestart, {{"all"}, {{"--cluster", {"other"}}}})->cluster, "other");
+  EXPECT_EQ(ReadPluginCommand(Action::kStop, {{"all", "all"}, {}})->cluster, "all");
+  EXPECT_THAT(ErrorOf(Action::kRestart, {{"main"}, {}}), HasSubstr("expected a broker id"));
+  EXPECT_THAT(ErrorOf(Action::kRestart, {{"0", "1"}, {}}), HasSubstr("only one broker id"));
 }
 
 TEST(PluginArgumentsTest, LogsAcceptsTheNameOfAPod) {

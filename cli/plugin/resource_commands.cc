@@ -10,6 +10,7 @@
 #include "cli/plugin/plugin.h"
 #include "cli/plugin/plugin_commands.h"
 #include "cli/plugin/resource_table.h"
+#include "operator/api/yaml.h"
 #include "operator/k8s/requests.h"
 #include "operator/local/secret_rules.h"
 
@@ -96,7 +97,7 @@ Status DescribeResource(const Invocation& invocation, Session& session, k8s::Cli
                          ReadSelected(session, client, kind->resource, selected));
   for (const Json& object : objects) {
     const k8s::ObjectName name = k8s::NameOf(object);
-    DOHLE_RETURN_IF_ERROR(session.terminal().Write(PrintableLines(k8s::WriteJson(object, 2)) + "\n"));
+    DOHLE_RETURN_IF_ERROR(session.terminal().Write(PrintableLines(api::ToYaml(object)) + "\n"));
     DOHLE_ASSIGN_OR_RETURN(std::vector<Json> events, session.Wait(plugin::ListEvents(client, name.ns)));
     std::erase_if(events, [&](const Json& event) {
       return plugin::SubjectOfEvent(event) != fmt::format("{}/{}", kind->resource.kind, name.name);

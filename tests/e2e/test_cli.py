@@ -96,10 +96,10 @@ def test_cli_shows_resources_and_events(editor, world):
             f"the events concern {subjects}",
         )
         check(all(event["message"] and event["age"] < 3600 for event in events), f"the events are {events}")
-        described, end = json.JSONDecoder().raw_decode(text := run_plugin("resource describe topic orders"))
-        equal("main", described["spec"]["cluster"], "the Cluster of the described Topic")
-        contains(text[end:], "Topic/orders", "the events of the Topic")
-        check("Cluster/main" not in text[end:], "the description has the events of another object")
+        described, events = run_plugin("resource describe topic orders").rsplit("\n\n", 1)
+        contains(described, "\n  cluster: main\n", "the described Topic")
+        contains(events, "Topic/orders", "the events of the Topic")
+        check("Cluster/main" not in events, "the description has the events of another object")
     print(plugin(editor, "events").out)
 
 

@@ -76,7 +76,7 @@ def test_plugin_refuses_a_wrong_command(world):
     for words, code, expected_error in (
         (("status", "nobody"), 1, f"there is no Cluster nobody in the namespace {world.namespace}"),
         (("reboot", "quickstart"), 2, "unknown command 'reboot'"),
-        (("stop", "quickstart"), 2, "usage: kubectl dohle stop CLUSTER BROKER"),
+        (("stop", "quickstart"), 2, "expected a broker id"),
     ):
         exit_code, _, err = world.kubectl("dohle", *words, check=False)
         equal(code, exit_code, f"the exit code of `kubectl dohle {' '.join(words)}`")

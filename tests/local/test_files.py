@@ -154,7 +154,7 @@ def test_commands_get_and_describe(world):
     world.event("orders", "TopicCreated")
     out = world.command("resource", "describe", "topic", "orders")
     contains(out, "TopicCreated", "the output of `describe topic orders`")
-    contains(out, '"partitions": 3', "the output of `describe topic orders`")
+    contains(out, "partitions: 3", "the output of `describe topic orders`")
     contains(
         world.command("resource", "describe", "topic", "nothing", ok=False),
         "the Topic nothing does not exist",

@@ -116,8 +116,8 @@ std::string VerdictText(std::string_view group, const GroupVerdict& verdict) {
           group, RecordRateText(verdict.written_per_second));
   }
   return fmt::format(
-      "There is no verdict on group {} yet. Its lag is unknown, or it has not been observed for long "
-      "enough with its current members and partitions.",
+      "There is no verdict on group {} yet. The brokers first have to observe its lag for a while with its "
+      "current members and partitions.",
       group);
 }
 
