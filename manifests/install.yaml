@@ -6716,7 +6716,7 @@ spec:
                       type: integer
                     leaders:
                       description: The number of partitions that the broker leads.
-                        It is absent while it is unknown.
+                        Internal topics do not count. It is absent while it is unknown.
                       format: int64
                       type: integer
                     node:
@@ -6734,8 +6734,8 @@ spec:
                         while it is unknown.
                       type: boolean
                     replicas:
-                      description: The number of replicas on the broker. It is absent
-                        while it is unknown.
+                      description: The number of replicas on the broker. Internal
+                        topics do not count. It is absent while it is unknown.
                       format: int64
                       type: integer
                     version:

@@ -6185,7 +6185,7 @@ spec:
                         format: int32
                         type: integer
                       leaders:
-                        description: The number of partitions that the broker leads. It is absent while it is unknown.
+                        description: The number of partitions that the broker leads. Internal topics do not count. It is absent while it is unknown.
                         format: int64
                         type: integer
                       node:
@@ -6201,7 +6201,7 @@ spec:
                         description: True if the broker serves clients. It is absent while it is unknown.
                         type: boolean
                       replicas:
-                        description: The number of replicas on the broker. It is absent while it is unknown.
+                        description: The number of replicas on the broker. Internal topics do not count. It is absent while it is unknown.
                         format: int64
                         type: integer
                       version:

@@ -39,11 +39,13 @@ void DescribeBroker(FieldVisitor& v, BrokerStatus& b) {
   v.Scalar({.name = "ready", .doc = "True if the broker serves clients. It is absent while it is unknown."},
            b.ready);
   v.Scalar({.name = "leaders",
-            .doc = "The number of partitions that the broker leads. It is absent while it is unknown."},
+            .doc = "The number of partitions that the broker leads. Internal topics do not count. It is "
+                   "absent while it is unknown."},
            b.leaders);
-  v.Scalar(
-      {.name = "replicas", .doc = "The number of replicas on the broker. It is absent while it is unknown."},
-      b.replicas);
+  v.Scalar({.name = "replicas",
+            .doc = "The number of replicas on the broker. Internal topics do not count. It is absent while "
+                   "it is unknown."},
+           b.replicas);
   v.Scalar({.name = "bytes",
             .doc = "The total size of the broker's replicas in bytes. It is absent while it is unknown."},
            b.bytes);

@@ -127,7 +127,8 @@ def test_several_come_back(world):
 
 
 def _partitions(world):
-    return [p for t in world.metadata()["topics"] for p in t["partitions"]]
+    """Returns the partitions of all topics but the internal ones."""
+    return [p for t in world.metadata()["topics"] if not t["topic"].startswith("__") for p in t["partitions"]]
 
 
 def test_several_status_agrees_with_the_cluster(world):

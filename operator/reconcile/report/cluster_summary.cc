@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/kafka/reserved_topics.h"
 #include "operator/reconcile/common/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
@@ -62,6 +63,7 @@ api::Observed<ClusterSummary> Summarize(const ClusterObservation& observation) {
       figures.bytes = api::Observed(broker.bytes);
   }
   for (const PartitionInfo& partition : topology->partitions) {
+    if (kafka::IsReservedTopic(topology->topics[partition.topic].name)) continue;
     for (const NodeId replica : partition.replicas) {
       const auto holder = summary.brokers.find(replica);
       if (holder == summary.brokers.end()) continue;

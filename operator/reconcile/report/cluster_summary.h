@@ -13,8 +13,8 @@
 namespace dohle::reconcile {
 
 struct BrokerSummary {
-  int64_t leaders = 0, replicas = 0;
-  api::Observed<int64_t> bytes;  // Unknown unless the broker has described all of its log directories.
+  int64_t leaders = 0, replicas = 0;  // They omit the internal topics.
+  api::Observed<int64_t> bytes;       // Unknown unless the broker has described all of its log directories.
 };
 
 struct ClusterSummary {

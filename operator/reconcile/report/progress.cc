@@ -37,22 +37,29 @@ std::string EstimateText(int64_t ms) {
   return fmt::format("{:.1f} h", static_cast<double>(seconds) / 3600);
 }
 
+// Returns an operation that moves the partitions or replicas in `left`. `noun` names them in the singular.
+Operation CopyOperation(const ClusterObservation& s, std::string_view reason, std::string summary,
+                        const UserFirstCount& left, std::string_view noun) {
+  return {reason, std::move(summary), left.shown(), left.Noun(noun), s.plan.moves.bytes};
+}
+
 std::optional<Operation> RemovalOperation(const ClusterObservation& s) {
   if (!s.membership.leaving.empty()) {
     const std::string brokers = NamedNodes("broker", s.membership.leaving);
-    int64_t replicas = 0;
-    for (const int32_t id : s.membership.leaving) replicas += ReplicasOn(s.topology, NodeId(id));
+    const std::vector<NodeId> leaving(s.membership.leaving.begin(), s.membership.leaving.end());
+    const UserFirstCount replicas = CountReplicasOn(s.topology, leaving);
     const bool waits = std::ranges::any_of(s.plan.steps, [](const PlannedStep& step) {
       return step.description.action == "DeleteClaim" && step.blocked() && !step.background();
     });
-    if (replicas == 0 && waits)
+    if (replicas.total() == 0 && waits)
       return Operation{kReasonDrainingBrokers, "Waiting until no last copy of records remains on " + brokers};
-    if (replicas == 0) return Operation{kReasonDrainingBrokers, "Stopping and unregistering " + brokers};
-    return Operation{kReasonDrainingBrokers, "Draining " + brokers, replicas, "replica", s.plan.moves.bytes};
+    if (replicas.total() == 0)
+      return Operation{kReasonDrainingBrokers, "Stopping and unregistering " + brokers};
+    return CopyOperation(s, kReasonDrainingBrokers, "Draining " + brokers, replicas, "replica");
   }
   if (const std::optional<int32_t> id = s.membership.broker_replacement.node) {
-    return Operation{kReasonReplacingVolumes, fmt::format("Replacing the volumes of broker {}", *id),
-                     s.plan.moves.replicas, "replica", s.plan.moves.bytes};
+    return CopyOperation(s, kReasonReplacingVolumes, fmt::format("Replacing the volumes of broker {}", *id),
+                         s.plan.moves.replicas, "replica");
   }
   if (const std::optional<int32_t> id = s.membership.controller_replacement.node)
     return Operation{kReasonReplacingVolumes, fmt::format("Replacing the volume of controller {}", *id)};
@@ -116,11 +123,12 @@ std::optional<Operation> RestartOperation(const ClusterObservation& s) {
 }
 
 std::optional<Operation> MoveOperation(const ClusterObservation& s) {
-  if (s.plan.moves.partitions == 0) return std::nullopt;
-  if (s.plan.moves.replicas == 0)
-    return Operation{kReasonMovingReplicas, "Reassigning partitions", s.plan.moves.partitions, "partition"};
-  return Operation{kReasonMovingReplicas, "Copying replicas to other brokers", s.plan.moves.replicas,
-                   "replica", s.plan.moves.bytes};
+  const RemainingMoves& moves = s.plan.moves;
+  if (moves.partitions.total() == 0) return std::nullopt;
+  if (moves.replicas.total() == 0)
+    return CopyOperation(s, kReasonMovingReplicas, "Reassigning partitions", moves.partitions, "partition");
+  return CopyOperation(s, kReasonMovingReplicas, "Copying replicas to other brokers", moves.replicas,
+                       "replica");
 }
 
 int64_t CountUnfinishedRestarts(const ClusterObservation& observed) {
@@ -227,25 +235,25 @@ bool WorkTracker::ObserveSteps(const WorkObservation& observed) {
 bool WorkTracker::ObserveMoves(const WorkObservation& observed) {
   const RemainingMoves now = *observed.moves;
   const RemainingMoves before = std::exchange(progress_.remaining, now);
-  if (now.partitions == 0) {
+  const int64_t partitions = now.partitions.total(), added = partitions - before.partitions.total();
+  if (partitions == 0) {
     progress_.planned_partitions = progress_.planned_bytes = 0;
     progress_.reassignment_estimate_ms.reset();
     estimator_.Reset();
-    return before.partitions > 0;
+    return added < 0;
   }
-  if (now.partitions > before.partitions || now.replicas > before.replicas) {
+  if (added > 0 || now.replicas.total() > before.replicas.total()) {
     // More moves were planned. The work that is complete remains part of the total.
-    progress_.planned_partitions += std::max<int64_t>(now.partitions - before.partitions, 0);
+    progress_.planned_partitions += std::max<int64_t>(added, 0);
     progress_.planned_bytes += std::max<int64_t>(now.bytes - before.bytes, 0);
     fewest_bytes_ = now.bytes;
   }
   // Producers enlarge the partitions while they are copied.
   progress_.planned_bytes = std::max(progress_.planned_bytes, now.bytes);
-  const Operation copying{
-      .reason = kReasonMovingReplicas, .items_left = now.partitions, .bytes_left = now.bytes};
+  const Operation copying{.reason = kReasonMovingReplicas, .items_left = partitions, .bytes_left = now.bytes};
   progress_.reassignment_estimate_ms =
       estimator_.Estimate(copying, observed.throttle_bytes_per_second, observed.time_ms);
-  const bool progressed = now.bytes < fewest_bytes_ || now.partitions < before.partitions;
+  const bool progressed = now.bytes < fewest_bytes_ || added < 0;
   fewest_bytes_ = std::min(fewest_bytes_, now.bytes);
   return progressed;
 }

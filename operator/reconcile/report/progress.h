@@ -22,7 +22,7 @@ struct Operation {
   std::string summary;  // Describes the operation, such as "Draining brokers 3 and 4".
   // The number of things that are left, and their name in the singular, such as 18 and "replica".
   int64_t items_left = 0;
-  std::string_view item;
+  std::string item;
   int64_t bytes_left = 0;  // The number of bytes that still have to be copied.
   std::string cause;       // Explains why the operation is needed, unless that is obvious.
   // The time that is left, if it can be estimated. OperationEstimator sets it.

@@ -78,9 +78,10 @@ class WorkTrackerTest : public ::testing::Test {
   static constexpr int64_t kMib = 1 << 20;
 
   const WorkProgress& Observe(int64_t seconds, int64_t steps, int64_t partitions, int64_t mib) {
-    tracker_.Observe({.time_ms = seconds * 1000,
-                      .due_steps = steps,
-                      .moves = RemainingMoves{partitions, partitions, mib * kMib}});
+    UserFirstCount count;
+    count.Add("orders", partitions);
+    tracker_.Observe(
+        {.time_ms = seconds * 1000, .due_steps = steps, .moves = RemainingMoves{count, count, mib * kMib}});
     return tracker_.progress();
   }
   WorkTracker tracker_;

@@ -130,7 +130,7 @@ bool StallTracker::ObserveBacklogs(const ClusterObservation& observed, int64_t n
   bool shrinks = backlogs_[0].Shrinks(observed.restore.partitions_left, observed.restore.bytes_left, now_ms);
   if (!observed.observe_status.ok()) return shrinks;
   const RemainingMoves& moves = observed.plan.moves;
-  shrinks |= backlogs_[1].Shrinks(moves.partitions + moves.replicas, moves.bytes, now_ms);
+  shrinks |= backlogs_[1].Shrinks(moves.partitions.total() + moves.replicas.total(), moves.bytes, now_ms);
   const auto [lagging, missing_bytes] = CatchUpBacklog(observed.topology);
   shrinks |= backlogs_[2].Shrinks(lagging, missing_bytes, now_ms);
   return shrinks;

@@ -54,7 +54,7 @@ TEST_F(StallTrackerTest, WhateverRepeatsItselfIsNoProgress) {
 TEST_F(StallTrackerTest, ACopyThatAdvancesExcusesAWaitButNoFailure) {
   const PlannedStep failing{{"Apply", "Service/s", "it differs"}, ApplyObject{}};
   steps_ = {Waiting("a", Obstacle::Brief("the replicas are being copied")), failing};
-  observed_.plan.moves.partitions = 1;
+  observed_.plan.moves.partitions.Add("orders");
   for (int64_t left = 10; left > 0; --left) {
     observed_.plan.moves.bytes = left;
     tracker_.OnAttempt(failing, absl::UnavailableError("no answer"), now_ms_);

@@ -111,6 +111,21 @@ TEST_F(StatusReporterTest, ALongWaitDoesNotCountAsAStalledPlan) {
   EXPECT_EQ(reporter_.ProgressOf(cluster_.meta.name).progressed_ms, now_ms_);
 }
 
+TEST_F(StatusReporterTest, CountsInternalReplicasOnlyWhenNoOthersAreLeft) {
+  topology_.Topic("__consumer_offsets", {{0, 1, 2}, {2, 3, 4}, {4, 0, 1}});
+  topology_.Topic("__transaction_state", {{3, 2, 1}});
+  observed_.membership.leaving = {4};
+  ReportAfter(1);
+  EXPECT_EQ(Condition("Progressing").message, "Draining broker 4: 1 replica left");
+  EXPECT_EQ(status_.brokers.at(0).leaders, api::Observed<int64_t>(1));
+  EXPECT_EQ(status_.brokers.at(0).replicas, api::Observed<int64_t>(1));
+
+  topology_ = TestTopology({0, 1, 2, 3, 4});
+  topology_.Topic("orders", {{0, 1, 2}}).Topic("__consumer_offsets", {{2, 3, 4}, {4, 0, 1}});
+  ReportAfter(1);
+  EXPECT_EQ(Condition("Progressing").message, "Draining broker 4: 2 internal replicas left");
+}
+
 TEST_F(StatusReporterTest, DrainingShowsProgressAndEmitsTwoEvents) {
   ReportAfter(1);
   observed_.membership.leaving = {3, 4};

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "absl/container/flat_hash_set.h"
+#include "lib/base/count_text.h"
+#include "lib/kafka/reserved_topics.h"
 
 namespace dohle::reconcile {
 
@@ -38,6 +40,32 @@ int64_t CountLeaderless(const Topology& topology) {
 int64_t ReplicasOn(const Topology& topology, NodeId id) {
   return std::count_if(topology.partitions.begin(), topology.partitions.end(),
                        [&](const PartitionInfo& partition) { return Has(partition.replicas, id); });
+}
+
+void UserFirstCount::Add(std::string_view topic, int64_t count) {
+  (kafka::IsReservedTopic(topic) ? internal_ : user_) += count;
+}
+
+std::string UserFirstCount::Noun(std::string_view noun) const {
+  return fmt::format("{}{}", user_ == 0 && internal_ > 0 ? "internal " : "", noun);
+}
+
+std::string UserFirstCount::Text(std::string_view noun) const { return CountText(shown(), Noun(noun)); }
+
+UserFirstCount CountPartitions(std::span<const std::pair<std::string, int32_t>> partitions) {
+  UserFirstCount count;
+  for (const auto& [topic, index] : partitions) count.Add(topic);
+  return count;
+}
+
+UserFirstCount CountReplicasOn(const Topology& topology, std::span<const NodeId> brokers) {
+  UserFirstCount count;
+  for (const PartitionInfo& partition : topology.partitions) {
+    for (const NodeId id : brokers) {
+      if (Has(partition.replicas, id)) count.Add(topology.topics[partition.topic].name);
+    }
+  }
+  return count;
 }
 
 bool IsRemovable(const Topology& topology, NodeId id) {

@@ -3,6 +3,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "lib/kafka/volume_reserve.h"
@@ -34,6 +38,30 @@ inline size_t Majority(size_t voters) { return voters / 2 + 1; }
 int64_t CountLeaderless(const Topology& topology);
 // Returns the number of the broker's replicas, including those that a reassignment is adding or removing.
 int64_t ReplicasOn(const Topology& topology, NodeId id);
+
+// Counts partitions or replicas for a message. The internal topics have so many partitions that they would hide those of
+// the user, so a message counts them only if no other topic is concerned.
+class UserFirstCount {
+ public:
+  void Add(std::string_view topic, int64_t count = 1);
+
+  int64_t total() const { return user_ + internal_; }
+  // Returns the number that a message shows. It is 0 only if total() is 0.
+  int64_t shown() const { return user_ > 0 ? user_ : internal_; }
+  // Returns `noun`, with the word "internal" in front of it if shown() counts the internal topics.
+  std::string Noun(std::string_view noun) const;
+  // Returns a text such as "3 replicas" or "1 internal replica".
+  std::string Text(std::string_view noun) const;
+
+ private:
+  int64_t user_ = 0, internal_ = 0;
+};
+
+// Counts partitions, each of which is given by the name of its topic and its index.
+UserFirstCount CountPartitions(std::span<const std::pair<std::string, int32_t>> partitions);
+// Counts the replicas on all of `brokers` as ReplicasOn() does.
+UserFirstCount CountReplicasOn(const Topology& topology, std::span<const NodeId> brokers);
+
 // Returns true if the broker can be removed: it holds no replicas, accepts no new ones and is not a voter.
 bool IsRemovable(const Topology& topology, NodeId id);
 

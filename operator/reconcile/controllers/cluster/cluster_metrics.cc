@@ -36,7 +36,7 @@ void CollectProgress(const StatusReporter& reporter, int64_t now_ms, runtime::Me
   gauge("dohle_cluster_reassignment_remaining_bytes", "The bytes that still have to be copied.",
         [](P p) { return static_cast<double>(p.remaining.bytes); });
   gauge("dohle_cluster_reassignment_remaining_partitions", "The partitions that still have to move.",
-        [](P p) { return static_cast<double>(p.remaining.partitions); });
+        [](P p) { return static_cast<double>(p.remaining.partitions.total()); });
   gauge("dohle_cluster_reassignment_remaining_seconds", "The estimated time until the reassignment ends.",
         [](P p) { return InSeconds(p.reassignment_estimate_ms); });
 }

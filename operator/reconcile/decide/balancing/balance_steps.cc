@@ -50,6 +50,20 @@ ReassignPartitions MovesOf(const BalancePlan& plan, const BalanceWave& wave, boo
   return moves;
 }
 
+UserFirstCount CountMoves(const ReassignPartitions& moves) {
+  UserFirstCount count;
+  for (const ReassignPartitions::Move& move : moves.moves) count.Add(move.topic);
+  return count;
+}
+
+// Returns "2 of 5 replicas" for `moves` that drain a part of `left`. If they only move replicas of the internal topics
+// while those of the user wait, it returns "2 internal replicas".
+std::string DrainedPartText(const ReassignPartitions& moves, const UserFirstCount& left) {
+  const UserFirstCount part = CountMoves(moves);
+  if (part.Noun("replica") != left.Noun("replica")) return part.Text("replica");
+  return fmt::format("{} of {}", part.shown(), left.Text("replica"));
+}
+
 // Returns the first reason why a drain cannot be completed, or null.
 const BalanceBlock* DrainBlock(const BalancePlan& plan) {
   const auto block = std::ranges::find(plan.blocks, MoveReason::kDrain, &BalanceBlock::reason);
@@ -58,7 +72,7 @@ const BalanceBlock* DrainBlock(const BalancePlan& plan) {
 
 class Steps {
  public:
-  explicit Steps(const ClusterResource& cluster) : cluster_(cluster) {}
+  Steps(const ClusterResource& cluster, const Topology& topology) : cluster_(cluster), topology_(topology) {}
 
   void ReportBlocks(const BalancePlan& plan) {
     if (!plan.load_wait_reason.empty()) {
@@ -73,12 +87,11 @@ class Steps {
   // Adds the step that starts the next wave of moves, or a blocked step that explains why the wave waits.
   // `id` is the ID of the approved plan, or "".
   void StartWave(const BalancePlan& plan, const BalanceWave& wave, const std::string& id) {
-    std::string reason = BalanceSummary(plan);
+    std::string reason = BalanceSummary(topology_, plan);
     if (!id.empty()) reason += fmt::format("; plan {} is approved", id);
     ReassignPartitions moves = MovesOf(plan, wave, /*drains=*/false);
     if (!moves.moves.empty()) {
-      if (wave.waiting > 0)
-        reason += fmt::format("; the first batch has {}", CountText(moves.moves.size(), "partition"));
+      if (wave.waiting > 0) reason += "; the first batch has " + CountMoves(moves).Text("partition");
       Add("ReassignPartitions", std::move(reason), std::move(moves));
     } else if (wave.waiting > 0) {
       Wait(reason, wave.wait_reason).obstacle->intended = wave.in_progress == 0;
@@ -87,8 +100,8 @@ class Steps {
   void Elect(const BalanceWave& wave) {
     if (wave.elect.partitions.empty()) return;
     Add("ElectLeaders",
-        fmt::format("the preferred replica takes over the leadership of {}",
-                    CountText(wave.elect.partitions.size(), "partition")),
+        "the preferred replica takes over the leadership of " +
+            CountPartitions(wave.elect.partitions).Text("partition"),
         wave.elect);
   }
 
@@ -96,24 +109,24 @@ class Steps {
   void AwaitCopies(const BalanceWave& wave) {
     Wait("all planned moves have started",
          fmt::format("the brokers are still copying {} with a total size of {}",
-                     CountText(wave.in_progress, "partition"),
+                     CountRemainingMoves(topology_, {}).partitions.Text("partition"),
                      BytesText(static_cast<double>(wave.bytes_in_progress))))
         .obstacle->intended = false;
   }
 
-  // `left` is the number of replicas that remain on the drained brokers.
+  // `left` counts the replicas that remain on the drained brokers.
   void Drain(const BalancePlan& plan, const BalanceWave& wave, const std::vector<NodeId>& drained,
-             int64_t left) {
+             const UserFirstCount& left) {
     std::vector<int32_t> ids;
     for (const NodeId id : drained) ids.push_back(id.value());
     const std::string object = fmt::format("Broker/{}", fmt::join(ids, ","));
     ReassignPartitions moves = MovesOf(plan, wave, /*drains=*/true);
     if (!moves.moves.empty()) {
-      const std::string reason = fmt::format("the operator moves {} of {} to the remaining brokers",
-                                             moves.moves.size(), CountText(left, "replica"));
+      const std::string reason =
+          fmt::format("the operator moves {} to the remaining brokers", DrainedPartText(moves, left));
       return steps_.push_back({{"MoveReplicas", object, reason}, KafkaAction(std::move(moves))});
     }
-    const std::string reason = CountText(left, "replica") + " must still move to the remaining brokers";
+    const std::string reason = left.Text("replica") + " must still move to the remaining brokers";
     if (const BalanceBlock* block = DrainBlock(plan))
       return steps_.push_back(
           BlockedStep({"MoveReplicas", object, reason}, Obstacle::NeedsUser(block->message)));
@@ -124,24 +137,25 @@ class Steps {
   }
 
   // Drains `broker` before its volumes are replaced, or explains why it cannot stop yet.
-  void DrainTemporarily(const Topology& topology, const BalancePlan& plan, const BalanceWave& wave,
-                        NodeId broker, const std::string& reason) {
+  void DrainTemporarily(const BalancePlan& plan, const BalanceWave& wave, NodeId broker,
+                        const std::string& reason) {
     if (!wave.reassign.moves.empty()) {
-      const std::string text = fmt::format("{}, so the operator moves {} of {} replicas to other brokers",
-                                           reason, wave.reassign.moves.size(), ReplicasOn(topology, broker));
+      const std::string text =
+          fmt::format("{}, so the operator moves {} to other brokers", reason,
+                      DrainedPartText(wave.reassign, CountReplicasOn(topology_, {&broker, 1})));
       steps_.push_back(
           {{"MoveReplicas", resources::NodeObjectText(broker.value()), text}, KafkaAction(wave.reassign)});
       return;
     }
     const BalanceBlock* block = DrainBlock(plan);
     const bool stalled = wave.waiting > 0 && wave.in_progress == 0;
-    std::optional<std::string> blocker = DrainBlocker(topology, broker);
+    std::optional<std::string> blocker = DrainBlocker(topology_, broker);
     if (block != nullptr || stalled) blocker = block != nullptr ? block->message : wave.wait_reason;
     if (blocker) steps_.push_back(WaitingReplacement(broker.value(), reason, Obstacle::Brief(*blocker)));
   }
 
   void RequestApproval(const BalancePlan& plan, const std::string& id) {
-    Wait(fmt::format("{}; this is plan {}", BalanceSummary(plan), id),
+    Wait(fmt::format("{}; this is plan {}", BalanceSummary(topology_, plan), id),
          fmt::format("the plan has not started because it waits for approval; set the annotation {} to {}",
                      resources::kApproveAnnotation, id));
   }
@@ -181,6 +195,7 @@ class Steps {
   }
 
   const ClusterResource& cluster_;
+  const Topology& topology_;
   std::vector<PlannedStep> steps_;
 };
 
@@ -239,7 +254,7 @@ Approved DeferUntilWindow(const Topology& topology, const BalanceGoals& goals, A
 // each change would rewrite the status.
 BalanceVerdict VerdictOf(const Approved& approval, const RemainingMoves& remaining) {
   const BalancePlan& plan = approval.plan;
-  if (remaining.partitions > 0) return {kReasonMovingReplicas, "Partitions are being reassigned."};
+  if (remaining.partitions.total() > 0) return {kReasonMovingReplicas, "Partitions are being reassigned."};
   if (approval.unapproved)
     return {kReasonWaitingForApproval, "The moves that `kubectl dohle plan` lists wait for approval."};
   if (approval.deferred) return {kReasonWaitingForWindow, "The moves wait for a maintenance window."};
@@ -394,17 +409,14 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   const int32_t copy_window = goals ? goals->copy_window : kInitialCopyWindow;
   BalanceWave wave = NextWave(topology, plan, LimitsOf(spec.max_moves_in_flight, copy_window));
 
-  Steps steps(cluster);
+  Steps steps(cluster, topology);
   steps.Throttle(PlanThrottle(spec, topology, throttle, plan, wave, &planned));
-  int64_t left = 0;
-  if (goals) {
-    for (const NodeId id : goals->drained) left += ReplicasOn(topology, id);
-  }
+  const UserFirstCount left = goals ? CountReplicasOn(topology, goals->drained) : UserFirstCount();
   if (goals && goals->temporary_drain) {
     DOHLE_CHECK(goals->drained.size() == 1);
     DOHLE_CHECK(wave.elect.partitions.empty() && !approval.unapproved);
-    steps.DrainTemporarily(topology, plan, wave, goals->drained.front(), replacement_reason);
-  } else if (left > 0) {
+    steps.DrainTemporarily(plan, wave, goals->drained.front(), replacement_reason);
+  } else if (left.total() > 0) {
     steps.Drain(plan, wave, goals->drained, left);
   }
   steps.ReportBlocks(approval.unapproved ? *approval.unapproved : plan);
@@ -412,7 +424,7 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
                                    [](const BalanceMove& move) { return move.reason != MoveReason::kDrain; });
   if (spreads) steps.StartWave(plan, wave, approval.id);
   steps.Elect(wave);
-  if (plan.moves.empty() && left == 0 && wave.in_progress > 0) steps.AwaitCopies(wave);
+  if (plan.moves.empty() && left.total() == 0 && wave.in_progress > 0) steps.AwaitCopies(wave);
   DOHLE_CHECK(!approval.unapproved || (approval.id.empty() && !planned.status.plan.empty()));
   if (approval.unapproved) steps.RequestApproval(*approval.unapproved, planned.status.plan);
   if (approval.deferred) steps.AwaitWindow(goals->window_blocker);

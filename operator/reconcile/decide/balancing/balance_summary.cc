@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "lib/base/byte_size_text.h"
+#include "lib/kafka/reserved_topics.h"
+#include "operator/reconcile/common/kafka/topology_queries.h"
 #include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {
@@ -42,12 +44,16 @@ std::string RangeText(Load load, const LoadSpread& spread) {
 
 }  // namespace
 
-std::string BalanceSummary(const BalancePlan& plan) {
+std::string BalanceSummary(const Topology& topology, const BalancePlan& plan) {
   std::set<MoveReason> reasons;
-  for (const BalanceMove& move : plan.moves) reasons.insert(move.reason);
+  UserFirstCount moved;
+  for (const BalanceMove& move : plan.moves) {
+    reasons.insert(move.reason);
+    moved.Add(topology.topics[topology.partitions[move.partition].topic].name);
+  }
   std::vector<std::string> purposes;
   for (const MoveReason reason : reasons) purposes.emplace_back(PurposeOf(reason));
-  std::string text = "the plan reassigns " + CountText(plan.moves.size(), "partition");
+  std::string text = "the plan reassigns " + moved.Text("partition");
   if (plan.bytes > 0) text += " and copies " + BytesText(static_cast<double>(plan.bytes));
   text += " to " + JoinWithAnd(purposes);
 
@@ -63,7 +69,11 @@ std::string BalanceSummary(const BalancePlan& plan) {
     const std::string_view unit = after == "1" ? noun.substr(0, noun.size() - 1) : noun;
     if (before != after) changes.push_back(fmt::format("{} {} (now {})", after, unit, before));
   }
-  return changes.empty() ? text : fmt::format("{}; each broker will have {}", text, JoinWithAnd(changes));
+  if (changes.empty()) return text;
+  // The balancer evens out all replicas, so its figures differ from those in status.brokers.
+  const bool has_internal = std::ranges::any_of(topology.topics, kafka::IsReservedTopic, &TopicInfo::name);
+  return fmt::format("{}; {}each broker will have {}", text,
+                     has_internal ? "including the internal topics, " : "", JoinWithAnd(changes));
 }
 
 }  // namespace dohle::reconcile

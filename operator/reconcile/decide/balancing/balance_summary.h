@@ -10,7 +10,7 @@ namespace dohle::reconcile {
 // Returns what the plan does, why, and with what result. The text starts in lower case and has no final
 // period, because callers embed it. An example: "the plan reassigns 2 partitions and copies 2.0 GiB to even
 // out client traffic; each broker will have 2 replicas (now 0 to 4) and 2 leaders (now 0 to 4)". The plan
-// must have moves.
-std::string BalanceSummary(const BalancePlan& plan);
+// must have been made for `topology`, and must have moves.
+std::string BalanceSummary(const Topology& topology, const BalancePlan& plan);
 
 }  // namespace dohle::reconcile

@@ -5,16 +5,16 @@
 #include <string>
 #include <string_view>
 
-#include "operator/reconcile/common/kafka/topology.h"
+#include "operator/reconcile/common/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 
 struct BalancePlan;
 
 struct RemainingMoves {
-  int64_t partitions = 0;  // The number of partitions whose replicas or preferred leader will still change.
-  int64_t replicas = 0;    // The number of replicas that still have to be created or to catch up.
-  int64_t bytes = 0;       // The number of bytes that these replicas still have to copy.
+  UserFirstCount partitions;  // The partitions whose replicas or preferred leader will still change.
+  UserFirstCount replicas;    // The replicas that still have to be created or to catch up.
+  int64_t bytes = 0;          // The number of bytes that these replicas still have to copy.
 };
 
 // States whether the replicas are where the balancer wants them, for the condition Balanced.

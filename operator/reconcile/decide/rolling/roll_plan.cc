@@ -193,8 +193,8 @@ class RollPlanner {
   void SelectBrokers() {
     PlanPreferredElections(/*all=*/true);
     if (!plan_.preferred_elections.empty()) {
-      plan_.wait_reason = fmt::format("the preferred replica must first take over the leadership of {}",
-                                      CountText(plan_.preferred_elections.size(), "partition"));
+      plan_.wait_reason = "the preferred replica must first take over the leadership of " +
+                          CountPartitions(plan_.preferred_elections).Text("partition");
       return;
     }
     // NextWave() preserves min.insync.replicas only for partitions that have an in-sync replica to spare. All

@@ -22,10 +22,8 @@ namespace dohle::reconcile {
 namespace {
 
 PlannedStep Election(const RollPlan& roll, const ClusterResource& cluster) {
-  const auto& [topic, partition] = roll.preferred_elections.front();
-  const std::string reason =
-      fmt::format("the preferred replica takes over the leadership of {}, such as {}-{}",
-                  CountText(roll.preferred_elections.size(), "partition"), topic, partition);
+  const std::string reason = "the preferred replica takes over the leadership of " +
+                             CountPartitions(roll.preferred_elections).Text("partition");
   return {{"ElectLeaders", ObjectText(cluster), reason},
           KafkaAction(ElectPreferredLeaders{roll.preferred_elections})};
 }

@@ -105,7 +105,7 @@ TEST_F(ClusterRollTest, ElectsLeadersBeforeOtherSteps) {
   roll.preferred_elections = {{"t", 3}, {"t", 4}};
   EXPECT_TRUE(
       Applied(roll).starts_with("ElectLeaders Cluster/quickstart: the preferred replica takes over the "
-                                "leadership of 2 partitions, such as t-3\n"))
+                                "leadership of 2 partitions\n"))
       << Applied(roll);
 }
 
