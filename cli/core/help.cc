@@ -100,12 +100,15 @@ std::string TopLevelHelp(std::string_view program, const std::vector<Subject>& s
              "unless a flag, a variable or a profile names brokers. Without that directory, --namespace, "
              "--cluster and --as-user also select Kubernetes.") +
          FlagSection("Flags of all commands", flags) +
-         HelpSection("Exit codes", {{"0", "The command succeeded."},
-                                    {"1", "The command failed, found a problem, or was not confirmed."},
-                                    {"2", "The command line or a value is invalid."},
-                                    {"3", "The cluster is unavailable, or did not respond in time."},
-                                    {"4", "The login failed, or a permission is missing."},
-                                    {"5", "The topic, group or other object does not exist."}});
+         HelpSection("Exit codes",
+                     {{"0", "The command succeeded."},
+                      {"1",
+                       "The command failed, found a problem, or was not confirmed. The commands that operate "
+                       "a Cluster, such as status, also use it instead of 3 to 5."},
+                      {"2", "The command line or a value is invalid."},
+                      {"3", "The cluster is unavailable, or did not respond in time."},
+                      {"4", "The login failed, or a permission is missing."},
+                      {"5", "The topic, group or other object does not exist."}});
 }
 
 }  // namespace

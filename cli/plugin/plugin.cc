@@ -89,8 +89,9 @@ StatusOr<Change> StopOrStart(const PluginCommand& command, const k8s::ObjectMeta
   // The new value depends on the old one, so the patch must fail if the Cluster has changed since it was
   // read.
   patch["metadata"]["resourceVersion"] = cluster.resource_version;
-  return Change{std::move(patch),
-                fmt::format("{}: stopped brokers: {}\n", name, stopped.empty() ? "none" : Joined(stopped))};
+  return Change{std::move(patch), stopped.empty()
+                                      ? fmt::format("{}: all brokers will run\n", name)
+                                      : fmt::format("{}: stopped brokers: {}\n", name, Joined(stopped))};
 }
 
 bool HasPlan(const Json& cluster, const std::string& plan_id) {
@@ -318,9 +319,10 @@ env::Task<StatusOr<std::string>> RunOnce(k8s::Client* client, PluginCommand comm
 env::Task<StatusOr<Json>> GetCluster(k8s::Client* client, k8s::ObjectName name) {
   StatusOr<Json> cluster = co_await client->Get(k8s::kClusters, name);
   if (!absl::IsNotFound(cluster.status())) co_return cluster;
-  co_return MakeStatus(StatusCode::kNotFound,
-                       "there is no Cluster {} in the namespace {}. Use -n to select another namespace",
-                       name.name, name.ns);
+  co_return MakeStatus(
+      StatusCode::kNotFound,
+      "there is no Cluster {} in the namespace {}. Check its name, or use -n to select another namespace",
+      name.name, name.ns);
 }
 
 env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand command, std::string ns,

@@ -222,7 +222,8 @@ std::string BrokerCountText(const Json& cluster) {
 std::string StoppedText(const Json& cluster) {
   const std::string annotation = StopAnnotation(cluster);
   if (annotation == "*" || k8s::FindBool(cluster, "spec.hibernated", false)) return "all brokers";
-  return fmt::format("{}", fmt::join(resources::ParseIds(annotation), ", "));
+  const std::vector<int32_t> ids = resources::ParseIds(annotation);
+  return ids.empty() ? "" : fmt::format("node{} {}", ids.size() == 1 ? "" : "s", fmt::join(ids, ", "));
 }
 
 std::string StatusText(const Json& stored, int64_t now_ms) {

@@ -17,7 +17,7 @@ namespace dohle::plugin {
 std::string StatusText(const k8s::Json& cluster, int64_t now_ms);
 // Returns a text such as "2 of 3 ready, 3 desired".
 std::string BrokerCountText(const k8s::Json& cluster);
-// Returns the nodes that the user has stopped, such as "1, 2" or "all brokers", or an empty string.
+// Returns the nodes that the user has stopped, such as "nodes 1, 2" or "all brokers", or an empty string.
 std::string StoppedText(const k8s::Json& cluster);
 // Returns what it means that the plan is empty, which it also is if the operator could not make one.
 std::string_view EmptyPlanText(const k8s::Json& cluster);

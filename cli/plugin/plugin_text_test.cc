@@ -61,7 +61,7 @@ TEST(PluginTextTest, Status) {
       "Rolling restart    [######--------------] 33%, 1 of 3 restarts\n"
       "Cluster id         abc\n"
       "Brokers            2 of 3 ready, 3 desired\n"
-      "Stopped            2\n"
+      "Stopped            node 2\n"
       "Partitions         0 offline, 4 under-replicated\n"
       "Version            0.2.0, image dohle-broker:2, since 2026-11-21T12:00:00Z\n"
       "Feature levels     kraft.version 1, metadata.version 30\n"

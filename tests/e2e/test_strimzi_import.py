@@ -240,7 +240,7 @@ def test_status_lists_stopped_brokers_and_sizes(world, viewer):
         deadlines.POD_BACK,
     )
     text = " ".join(world.kubectl(*viewer[1:])[1].split())
-    contains(text, "Stopped 2", "the status")
+    contains(text, "Stopped node 2", "the status")
     check(
         re.search(r"0 main-broker-0 \S+ yes \d+ \d+ [\d.]+ MiB .* 2 \S+ \S+ stopped", text),
         f"The table of brokers is wrong: {text}",

@@ -61,7 +61,7 @@ TEST_F(PluginTest, StopsAndStartsBrokers) {
   Run(Action::kStop, {"main", "all"});
   EXPECT_TRUE(hibernated());
   EXPECT_THAT(Run(Action::kStart, {"main", "2"}), HasSubstr("Run `kubectl dohle start main all`"));
-  EXPECT_EQ(Run(Action::kStart, {"main", "all"}), "kafka/main: stopped brokers: none\n");
+  EXPECT_EQ(Run(Action::kStart, {"main", "all"}), "kafka/main: all brokers will run\n");
   EXPECT_EQ(Annotation("dohle.dev/stop"), "");
   EXPECT_FALSE(hibernated());
 }
