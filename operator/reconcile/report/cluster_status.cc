@@ -157,6 +157,8 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
   }
   for (const PlannedStep& step : s.plan.steps) {
     if (step.blocked() && (step.needs_user() || step.background())) continue;
+    if (step.description.action == "Throttle")
+      return {true, kReasonPending, "The operator is adjusting the replication throttle."};
     if (const ApplyObject* apply = step.apply()) {
       const char* doing = apply->creates ? "is creating" : "is updating";
       return {true, kReasonPending,

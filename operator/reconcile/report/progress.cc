@@ -40,7 +40,12 @@ std::string EstimateText(int64_t ms) {
 // Returns an operation that moves the partitions or replicas in `left`. `noun` names them in the singular.
 Operation CopyOperation(const ClusterObservation& s, std::string_view reason, std::string summary,
                         const UserFirstCount& left, std::string_view noun) {
-  return {reason, std::move(summary), left.shown(), left.Noun(noun), s.plan.moves.bytes};
+  return {.reason = reason,
+          .summary = std::move(summary),
+          .items_left = left.shown(),
+          .item = noun,
+          .bytes_left = s.plan.moves.bytes,
+          .only_internal = left.only_internal()};
 }
 
 std::optional<Operation> RemovalOperation(const ClusterObservation& s) {
@@ -161,7 +166,9 @@ std::optional<Operation> CurrentOperation(const ClusterObservation& observed) {
 std::string ProgressMessage(const Operation& operation) {
   std::string message = operation.summary;
   if (operation.items_left == 0) return message;
-  message += ": " + CountText(operation.items_left, operation.item);
+  message +=
+      ": " + CountText(operation.items_left,
+                       fmt::format("{}{}", operation.only_internal ? "internal " : "", operation.item));
   if (operation.bytes_left > 0) message += " and " + BytesText(static_cast<double>(operation.bytes_left));
   message += " left";
   if (operation.estimate_ms) message += ", about " + EstimateText(*operation.estimate_ms);
@@ -206,6 +213,10 @@ std::optional<api::ProgressStatus> NextProgress(const ClusterObservation& observ
   if (progress.remaining == 0) return std::nullopt;
   const bool continues =
       previous && previous->operation == progress.operation && previous->unit == progress.unit;
+  if (observed.operation && observed.operation->only_internal) {
+    if (!continues) return std::nullopt;
+    progress.remaining = 0;
+  }
   progress.total = std::max(progress.remaining, continues ? previous->total : 0);
   progress.total_bytes = std::max(progress.remaining_bytes, continues ? previous->total_bytes : 0);
   return progress;

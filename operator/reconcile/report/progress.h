@@ -22,11 +22,12 @@ struct Operation {
   std::string summary;  // Describes the operation, such as "Draining brokers 3 and 4".
   // The number of things that are left, and their name in the singular, such as 18 and "replica".
   int64_t items_left = 0;
-  std::string item;
+  std::string_view item;
   int64_t bytes_left = 0;  // The number of bytes that still have to be copied.
   std::string cause;       // Explains why the operation is needed, unless that is obvious.
   // The time that is left, if it can be estimated. OperationEstimator sets it.
   std::optional<int64_t> estimate_ms;
+  bool only_internal = false;  // True if all items that are left belong to the internal topics.
 };
 
 // Returns the operation that is in progress, or nothing if the Cluster is idle, paused or invalid. If several
@@ -60,7 +61,8 @@ class OperationEstimator {
 
 // Returns the progress of `observed.operation`, or nothing if there is no operation with countable work.
 // `previous` is the progress in the previous status. It supplies the totals, which therefore survive a restart
-// of the operator. A restart counts as finished only when its node is ready again.
+// of the operator. A restart counts as finished only when its node is ready again. Internal topics do not count,
+// so nothing may remain although the operation is still in progress.
 std::optional<api::ProgressStatus> NextProgress(const ClusterObservation& observed,
                                                 const std::optional<api::ProgressStatus>& previous);
 

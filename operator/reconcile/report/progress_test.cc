@@ -62,6 +62,16 @@ TEST_F(ProgressTest, BlockedBrokersAreNotReportedAsRestarting) {
             "Waiting for broker 0 to become ready before restarting brokers 1 and 2");
 }
 
+TEST_F(ProgressTest, InternalReplicasDoNotRestartTheProgress) {
+  observed_.operation = Operation{"DrainingBrokers", "", 10, "replica", 5000};
+  EXPECT_EQ(Next(), "10 of 10, 5000 of 5000 bytes");
+  observed_.operation = Operation{"DrainingBrokers", "", 30, "replica", 100};
+  observed_.operation->only_internal = true;
+  EXPECT_EQ(Next(), "0 of 10, 100 of 5000 bytes");
+  progress_.reset();
+  EXPECT_EQ(Next(), "none");
+}
+
 TEST_F(ProgressTest, TheTotalsBelongToOneOperation) {
   observed_.operation = Operation{"DrainingBrokers", "", 10, "replica", 5000};
   EXPECT_EQ(Next(), "10 of 10, 5000 of 5000 bytes");

@@ -46,11 +46,9 @@ void UserFirstCount::Add(std::string_view topic, int64_t count) {
   (kafka::IsReservedTopic(topic) ? internal_ : user_) += count;
 }
 
-std::string UserFirstCount::Noun(std::string_view noun) const {
-  return fmt::format("{}{}", user_ == 0 && internal_ > 0 ? "internal " : "", noun);
+std::string UserFirstCount::Text(std::string_view noun) const {
+  return CountText(shown(), fmt::format("{}{}", only_internal() ? "internal " : "", noun));
 }
-
-std::string UserFirstCount::Text(std::string_view noun) const { return CountText(shown(), Noun(noun)); }
 
 UserFirstCount CountPartitions(std::span<const std::pair<std::string, int32_t>> partitions) {
   UserFirstCount count;

@@ -48,8 +48,8 @@ class UserFirstCount {
   int64_t total() const { return user_ + internal_; }
   // Returns the number that a message shows. It is 0 only if total() is 0.
   int64_t shown() const { return user_ > 0 ? user_ : internal_; }
-  // Returns `noun`, with the word "internal" in front of it if shown() counts the internal topics.
-  std::string Noun(std::string_view noun) const;
+  // Returns true if shown() counts the internal topics.
+  bool only_internal() const { return user_ == 0 && internal_ > 0; }
   // Returns a text such as "3 replicas" or "1 internal replica".
   std::string Text(std::string_view noun) const;
 

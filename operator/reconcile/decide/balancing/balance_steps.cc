@@ -60,7 +60,7 @@ UserFirstCount CountMoves(const ReassignPartitions& moves) {
 // while those of the user wait, it returns "2 internal replicas".
 std::string DrainedPartText(const ReassignPartitions& moves, const UserFirstCount& left) {
   const UserFirstCount part = CountMoves(moves);
-  if (part.Noun("replica") != left.Noun("replica")) return part.Text("replica");
+  if (part.only_internal() != left.only_internal()) return part.Text("replica");
   return fmt::format("{} of {}", part.shown(), left.Text("replica"));
 }
 
@@ -261,7 +261,8 @@ BalanceVerdict VerdictOf(const Approved& approval, const RemainingMoves& remaini
   if (!plan.load_wait_reason.empty()) return {kReasonPending, AsSentence(plan.load_wait_reason)};
   if (!plan.blocks.empty())
     return {kReasonStepBlocked, "Some replicas cannot be placed. Run `kubectl dohle plan` to see why."};
-  return {kReasonUpToDate, "Every broker has its share of the replicas."};
+  return {kReasonUpToDate,
+          "Every broker has its share of the replicas, counting those of the internal topics too."};
 }
 
 int64_t WantedThrottle(const api::Balance& spec, const ThrottleState& throttle) {

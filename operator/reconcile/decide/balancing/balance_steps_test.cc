@@ -64,7 +64,7 @@ TEST_F(BalanceStepsTest, MovesForLoadWaitForTheWindow) {
   ASSERT_EQ(planned.steps.size(), 1U);
   EXPECT_EQ(planned.steps[0].Published().blocked_by, window_blocker_);
   EXPECT_TRUE(planned.waits_for_window && planned.steps[0].long_wait());
-  EXPECT_EQ(planned.remaining.partitions, 0);
+  EXPECT_EQ(planned.remaining.partitions.total(), 0);
   EXPECT_FALSE(Plan("broker 0\ntopic a\na-0 0\n").waits_for_window);
 }
 
