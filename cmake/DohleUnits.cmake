@@ -21,6 +21,11 @@ dohle_unit(data_path common
   broker/server/network/connection_usage
   "broker/storage/(batch_validator|files/segment_place|flush_schedule|log|log_reader|producers/producer_state)"
   "broker/storage/segment/(append|batch_.*|index_file|leader_epoch_cache|segment|segment_index|segment_list)")
+# Consumers commit their offsets, and tools describe topics, every few seconds. The benchmark routine-requests shows
+# whether a request needs a place here.
+dohle_unit(offsets_and_settings common
+  "broker/coordinator/(group_offsets|offset_requests|runtime/write_queue|state/offset_store)"
+  broker/server/config/config_view "broker/server/handlers/(describe_config|log_offset)_apis")
 
 # The operator spends much of its time in the JSON templates, and the linker takes their copies from this small unit.
 dohle_unit(json json "operator/k8s/(json|object|object_filter)")
