@@ -274,7 +274,10 @@ def test_external_routes_follow_scaling(world):
         + f"    - {{name: broker-3, protocol: TCP, port: {FIRST_PORT + 3}}}\n"
     )
     world.kubectl(*wait, f"--timeout={deadlines.SCALED}s")
-    counts = [broker["replicas"] for broker in world.get("Cluster", NAME)["status"]["brokers"]]
+    # The balancer counts the internal topics too, which status.brokers omits.
+    topics = world.metadata(address=address)["topics"]
+    held = [replica["id"] for t in topics for p in t["partitions"] for replica in p["replicas"]]
+    counts = [held.count(broker) for broker in set(held)]
     check(
         len(counts) == 4 and min(counts) >= 0.7 * max(counts),
         f"kubectl wait has returned with {counts} replicas",
