@@ -336,6 +336,17 @@ TEST_F(SegmentRepairTest, AWrongEpochCheckpointIsRebuilt) {
   EXPECT_EQ(log_->EndOffsetForEpoch(LeaderEpoch(0)).end_offset, Offset(6));
 }
 
+TEST_F(SegmentRepairTest, ADamagedEpochOfTheFirstBatchIsFoundAfterTheEpochsWereRebuilt) {
+  constexpr size_t kSecondByteOfEpoch = 13;
+  ASSERT_TRUE(disk_.Corrupt(Path(0), kSecondByteOfEpoch, 0xff));
+  ASSERT_TRUE(file_system_.Remove("/log/leader-epoch-checkpoint").ok());
+  Restart();
+  ASSERT_EQ(log_->epochs().EpochFor(Offset(0)), kNoLeaderEpoch);
+  ASSERT_NO_FATAL_FAILURE(ExpectRepairable());
+  EXPECT_EQ(ReadAll(*log_), ReadAll(*peer_));
+  EXPECT_EQ(log_->epochs().EpochFor(Offset(0)), LeaderEpoch(0));
+}
+
 TEST_F(SegmentRepairTest, AMissingEpochCheckpointIsRebuilt) {
   ASSERT_TRUE(file_system_.Remove("/log/leader-epoch-checkpoint").ok());
   Restart();

@@ -13,6 +13,13 @@ constexpr size_t kSearchWindowBytes = 64 << 10;
 
 Damage Unreadable(Offset first_offset) { return {Damage::Kind::kUnreadable, first_offset, first_offset + 1}; }
 
+bool ContradictsEpochs(const BatchHeader& header, const LeaderEpochCache& epochs) {
+  const LeaderEpoch epoch = epochs.EpochFor(header.last_offset());
+  if (epoch != kNoLeaderEpoch) return epoch != header.leader_epoch;
+  // If the epochs were rebuilt while the first batch had a damaged epoch, they begin after that batch.
+  return !epochs.entries().empty() && header.leader_epoch > epochs.entries().front().epoch;
+}
+
 }  // namespace
 
 std::optional<Damage> CheckBatch(std::string_view batch, Offset expected, std::optional<Offset> successor,
@@ -34,8 +41,7 @@ std::optional<Damage> CheckBatch(std::string_view batch, Offset expected, std::o
     if (!rules.gaps_allowed && header.base_offset > rules.local_start_offset)
       return Damage{Damage::Kind::kMissing, expected, header.base_offset};
   }
-  const LeaderEpoch epoch = rules.epochs.EpochFor(header.last_offset());
-  if (epoch != kNoLeaderEpoch && epoch != header.leader_epoch)
+  if (ContradictsEpochs(header, rules.epochs))
     return Damage{Damage::Kind::kWrongEpoch, header.base_offset, header.next_offset()};
   return std::nullopt;
 }

@@ -22,7 +22,7 @@ struct BatchRules {
   Offset local_start_offset{0};  // Offsets below this one may be missing.
   Offset end_offset{0};          // The exclusive end of the segment.
   bool gaps_allowed = false;     // True if compaction may have removed batches.
-  LeaderEpochCache epochs;       // If it does not cover a batch, the batch's epoch is not checked.
+  LeaderEpochCache epochs;       // A batch before the first entry may have any epoch up to that entry's.
 };
 
 // Returns the damage of the complete batch `batch`, or nothing if it is intact. `expected` is the offset
