@@ -488,6 +488,8 @@ Status Observer::Recover() {
 }
 
 Status Observer::Audit() {
+  // An audit acts as a new consumer. Each connection that an earlier power cut has ended would cost it a request timeout.
+  client_.Disconnect();
   for (const auto& entry : running_) {
     DOHLE_ASSIGN_OR_RETURN(const std::vector<Scan> scans, ReadSettled(entry.first));
     history_.scans.insert(history_.scans.end(), scans.begin(), scans.end());
