@@ -6,6 +6,7 @@
 #include "cli/configs/admin_calls.h"
 #include "cli/configs/propagation.h"
 #include "cli/managed/managed_changes.h"
+#include "lib/kafka/user_first_count.h"
 
 namespace dohle::cli {
 namespace {
@@ -17,18 +18,20 @@ using kafka::client::QuorumReplica;
 
 Status RunBrokers(const Invocation&, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const kafka::health::Observation observed, session.Observe());
-  std::map<NodeId, int64_t> leaders, replicas;
+  std::map<NodeId, kafka::UserFirstCount> leaders, replicas;
   for (const kafka::health::Topic& topic : observed.topics) {
     for (const kafka::health::Partition& partition : topic.partitions) {
-      ++leaders[partition.leader];
-      for (const NodeId id : partition.replicas) ++replicas[id];
+      leaders[partition.leader].Add(topic.name);
+      for (const NodeId id : partition.replicas) replicas[id].Add(topic.name);
     }
   }
-  Table table{{"broker", "address", "rack", "state", "leaders", "replicas"}};
+  // The last column keeps a broker that has only internal replicas from looking empty.
+  Table table{{"broker", "address", "rack", "state", "leaders", "replicas", "internal_replicas"}};
   for (const kafka::health::Broker& broker : observed.brokers) {
     table.rows.push_back({broker.id, broker.address, broker.rack.empty() ? Cell() : Cell(broker.rack),
                           kafka::health::BrokerStateName(broker.state),
-                          observed.stale() ? Cell() : Cell(leaders[broker.id]), replicas[broker.id]});
+                          observed.stale() ? Cell() : Cell(leaders[broker.id].user()),
+                          replicas[broker.id].user(), replicas[broker.id].internal()});
   }
   return session.Print(table);
 }
@@ -181,7 +184,12 @@ Status RunRemoveVoter(const Invocation& invocation, Session& session) {
 
 std::vector<CommandSpec> MembershipCommands() {
   return {
-      {"brokers", "", "Lists the registered brokers.", RunBrokers},
+      {"brokers",
+       "",
+       "Lists the registered brokers.",
+       RunBrokers,
+       {},
+       "The internal topics, such as __consumer_offsets, count only in the last column."},
       {"id", "", "Prints the id of the cluster.", RunClusterId},
       {"api-versions",
        "",

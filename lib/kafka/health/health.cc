@@ -13,7 +13,7 @@
 #include "lib/base/count_text.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/min_in_sync.h"
-#include "lib/kafka/reserved_topics.h"
+#include "lib/kafka/user_first_count.h"
 #include "lib/kafka/volume_reserve.h"
 
 namespace dohle::kafka::health {
@@ -40,38 +40,31 @@ bool IsBelowMinInSync(const Topic& topic, const Partition& partition) {
   return std::ssize(partition.in_sync) < EffectiveMinInSync(*topic.min_in_sync, replicas);
 }
 
-bool IsInternal(const Topic& topic) { return topic.internal || IsReservedTopic(topic.name); }
-
-// Counts the partitions that have one problem, and remembers the first names. The many partitions of the internal
-// topics would hide those of the user, so they count only if no other partition has the problem.
+// Counts the partitions that have one problem, and remembers the first names of those that the count shows.
 class AffectedPartitions {
  public:
   void Add(const Topic& topic, const Partition& partition) {
     constexpr int64_t kMaxNames = 3;
-    Tally& tally = IsInternal(topic) ? internal_ : user_;
-    if (++tally.count <= kMaxNames) tally.names.push_back(fmt::format("{}-{}", topic.name, partition.index));
+    const bool named_internal_topics = count_.only_internal();
+    count_.Add(topic.name);
+    if (named_internal_topics && !count_.only_internal()) names_.clear();
+    if (std::ssize(names_) < std::min(count(), kMaxNames))
+      names_.push_back(fmt::format("{}-{}", topic.name, partition.index));
   }
 
-  int64_t count() const { return reported().count; }
+  int64_t count() const { return count_.shown(); }
 
   // Returns a sentence such as "4 partitions have no leader: a-0, a-1, b-0 and 1 more."
   std::string Sentence(std::string_view what) const {
-    const int64_t others = count() - std::ssize(reported().names);
-    return fmt::format("{} {} {}: {}{}.{}",
-                       CountText(count(), user_.count > 0 ? "partition" : "internal partition"),
-                       count() == 1 ? "has" : "have", what, fmt::join(reported().names, ", "),
-                       others > 0 ? fmt::format(" and {} more", others) : "",
-                       user_.count > 0 && internal_.count > 0 ? " Internal topics are affected too." : "");
+    const int64_t others = count() - std::ssize(names_);
+    return fmt::format("{} {} {}: {}{}.{}", count_.Text("partition"), count() == 1 ? "has" : "have", what,
+                       fmt::join(names_, ", "), others > 0 ? fmt::format(" and {} more", others) : "",
+                       count_.total() > count() ? " Internal topics are affected too." : "");
   }
 
  private:
-  struct Tally {
-    int64_t count = 0;
-    std::vector<std::string> names;
-  };
-  const Tally& reported() const { return user_.count > 0 ? user_ : internal_; }
-
-  Tally user_, internal_;
+  UserFirstCount count_;
+  std::vector<std::string> names_;
 };
 
 class Assessor {
@@ -324,13 +317,12 @@ class Assessor {
       return;
     }
     if (problems.empty()) {
-      int64_t partitions = 0;
-      for (const Topic& topic : observed_.topics)
-        partitions += IsInternal(topic) ? 0 : std::ssize(topic.partitions);
+      UserFirstCount partitions;
+      for (const Topic& topic : observed_.topics) partitions.Add(topic.name, std::ssize(topic.partitions));
       result_.verdict = Verdict::kHealthy;
       result_.summary = fmt::format("The cluster is healthy, with {} and {}.{}",
                                     CountText(std::ssize(observed_.brokers), "broker"),
-                                    CountText(partitions, "partition"), remarks_);
+                                    CountText(partitions.user(), "partition"), remarks_);
       return;
     }
     const Problem& cause = problems.front();

@@ -3,8 +3,6 @@
 #include <algorithm>
 
 #include "absl/container/flat_hash_set.h"
-#include "lib/base/count_text.h"
-#include "lib/kafka/reserved_topics.h"
 
 namespace dohle::reconcile {
 
@@ -40,14 +38,6 @@ int64_t CountLeaderless(const Topology& topology) {
 int64_t ReplicasOn(const Topology& topology, NodeId id) {
   return std::count_if(topology.partitions.begin(), topology.partitions.end(),
                        [&](const PartitionInfo& partition) { return Has(partition.replicas, id); });
-}
-
-void UserFirstCount::Add(std::string_view topic, int64_t count) {
-  (kafka::IsReservedTopic(topic) ? internal_ : user_) += count;
-}
-
-std::string UserFirstCount::Text(std::string_view noun) const {
-  return CountText(shown(), fmt::format("{}{}", only_internal() ? "internal " : "", noun));
 }
 
 UserFirstCount CountPartitions(std::span<const std::pair<std::string, int32_t>> partitions) {

@@ -5,10 +5,10 @@
 #include <cstdint>
 #include <span>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "lib/kafka/user_first_count.h"
 #include "lib/kafka/volume_reserve.h"
 #include "operator/reconcile/common/kafka/topology.h"
 
@@ -39,23 +39,7 @@ int64_t CountLeaderless(const Topology& topology);
 // Returns the number of the broker's replicas, including those that a reassignment is adding or removing.
 int64_t ReplicasOn(const Topology& topology, NodeId id);
 
-// Counts partitions or replicas for a message. The internal topics have so many partitions that they would hide those of
-// the user, so a message counts them only if no other topic is concerned.
-class UserFirstCount {
- public:
-  void Add(std::string_view topic, int64_t count = 1);
-
-  int64_t total() const { return user_ + internal_; }
-  // Returns the number that a message shows. It is 0 only if total() is 0.
-  int64_t shown() const { return user_ > 0 ? user_ : internal_; }
-  // Returns true if shown() counts the internal topics.
-  bool only_internal() const { return user_ == 0 && internal_ > 0; }
-  // Returns a text such as "3 replicas" or "1 internal replica".
-  std::string Text(std::string_view noun) const;
-
- private:
-  int64_t user_ = 0, internal_ = 0;
-};
+using kafka::UserFirstCount;
 
 // Counts partitions, each of which is given by the name of its topic and its index.
 UserFirstCount CountPartitions(std::span<const std::pair<std::string, int32_t>> partitions);
