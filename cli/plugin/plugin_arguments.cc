@@ -110,6 +110,11 @@ StatusOr<PluginCommand> ReadPluginCommand(Action action, const cli::Invocation& 
   } else if (action == Action::kOpenWindow && !words.empty()) {
     DOHLE_ASSIGN_OR_RETURN(command.window_length, ParseWindowLength(words.front()));
   } else if (AcceptsAll(action) && words.size() == 1 && words.front() == "all") {
+    if (action == Action::kStop && command.cluster.empty()) {
+      return absl::InvalidArgumentError(
+          "stopping all nodes ends the service for every client, so this command needs the name of the "
+          "Cluster. Use `stop CLUSTER all`");
+    }
     command.all = true;
   } else if (words.size() > 1 && action != Action::kStop && action != Action::kStart) {
     return absl::InvalidArgumentError("this command accepts only one broker id. Run it once for each broker");

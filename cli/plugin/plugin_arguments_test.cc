@@ -38,6 +38,7 @@ TEST(PluginArgumentsTest, AcceptsABrokerWithoutItsCluster) {
   EXPECT_THAT(ReadPluginCommand(Action::kStart, {{"0", "2"}, {}})->brokers, ElementsAre("0", "2"));
   EXPECT_EQ(ReadPluginCommand(Action::kRestart, {{"all"}, {{"--cluster", {"other"}}}})->cluster, "other");
   EXPECT_EQ(ReadPluginCommand(Action::kStop, {{"all", "all"}, {}})->cluster, "all");
+  EXPECT_THAT(ErrorOf(Action::kStop, {{"all"}, {}}), HasSubstr("Use `stop CLUSTER all`"));
   EXPECT_THAT(ErrorOf(Action::kRestart, {{"main"}, {}}), HasSubstr("expected a broker id"));
   EXPECT_THAT(ErrorOf(Action::kRestart, {{"0", "1"}, {}}), HasSubstr("only one broker id"));
 }

@@ -170,7 +170,7 @@ Subject PluginCommands() {
         Handle<Verb::kStop>,
         {},
         "The nodes stay stopped until you start them. \"all\" hibernates the Cluster, which also stops its "
-        "dedicated controllers."},
+        "dedicated controllers. It always needs the name of the Cluster."},
        {"start",
         "[CLUSTER] BROKER...|all",
         "Starts stopped brokers or controllers again.",
