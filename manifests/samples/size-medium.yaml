@@ -17,6 +17,7 @@ spec:
   config:
     auto.create.topics.enable: false
     log.retention.hours: 72
+    log.roll.hours: 6  # Retention deletes only whole segments.
   listeners:
     - name: scram
       port: 9095

@@ -13,10 +13,11 @@ spec:
     requests: {cpu: 750m, memory: 1Gi}
   storage:
     volumes:
-      - {name: data, size: 200Gi}
+      - {name: data, size: 350Gi}
   config:
     auto.create.topics.enable: false
     log.retention.hours: 72
+    log.roll.hours: 6  # Retention deletes only whole segments.
   listeners:
     - name: scram
       port: 9095
