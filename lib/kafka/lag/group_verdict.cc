@@ -111,8 +111,8 @@ std::string VerdictText(std::string_view group, const GroupVerdict& verdict) {
           group, VerdictSummary(verdict));
     case Verdict::kStopped:
       return fmt::format(
-          "Group {} is stopped. It has no members and commits nothing, and producers write {}. Start its "
-          "consumers, or delete the group if it is no longer used.",
+          "Group {} is stopped. It has no members and commits nothing. Producers have recently written {}. "
+          "Start its consumers, or delete the group if it is no longer used.",
           group, RecordRateText(verdict.written_per_second));
   }
   return fmt::format(

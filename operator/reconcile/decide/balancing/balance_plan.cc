@@ -95,7 +95,7 @@ std::string BalanceLoadOrWait(const Topology& topology, const BalanceGoals& goal
   Placement trial = placement;
   BalanceLoad(goals, trial);
   if (trial.changes() == placement.changes()) return "";
-  return "balancing waits until the traffic of all partitions has been measured";
+  return "balancing continues automatically when the traffic of all partitions has been measured";
 }
 
 // Returns the target replicas for `move` of partition `p`. They are empty if the partition has changed since

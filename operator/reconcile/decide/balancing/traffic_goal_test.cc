@@ -155,8 +155,9 @@ TEST(TrafficGoalTest, SpreadingDoesNotFightTraffic) {
 TEST(TrafficGoalTest, UnknownTrafficDoesNotUndoABalance) {
   Topology topology = TopologyText(kBalancedByTraffic).topology;
   TrafficHistory().Fill(&topology);
-  EXPECT_EQ(ToText(topology, MakeBalancePlan(topology, {})),
-            "waits: balancing waits until the traffic of all partitions has been measured\n");
+  EXPECT_EQ(
+      ToText(topology, MakeBalancePlan(topology, {})),
+      "waits: balancing continues automatically when the traffic of all partitions has been measured\n");
   topology.traffic_pending = false;
   EXPECT_EQ(MakeBalancePlan(topology, {}).moves.size(), 1U) << "An idle topic must be spread.";
 }
