@@ -5,6 +5,7 @@
 #include "lib/base/backoff.h"
 #include "lib/base/error_cause.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/client/topic_admin.h"
 #include "lib/kafka/messages/list_offsets_request.h"
 #include "lib/kafka/messages/list_offsets_response.h"
 #include "lib/kafka/messages/metadata_request.h"
