@@ -1,9 +1,11 @@
 // Implements AddNodeCommands() of commands.h.
 
 #include <algorithm>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lib/base/parse_number.h"
@@ -70,6 +72,24 @@ Status Drain(World& world, const Step& step) {
   return UnavailableError("the drain of {} has not finished", node);
 }
 
+// Registers one of the deleted Nodes in `spares` in each zone that has no Node.
+Status FillEmptyZones(World& world, std::vector<Object>& spares) {
+  const auto zone_of = [](const Object& node) {
+    return std::string(local::MapEntry(*node, "metadata.labels", "topology.kubernetes.io/zone").value_or(""));
+  };
+  for (Object& spare : spares) {
+    if (spare == nullptr || std::ranges::count(world.List("Node"), zone_of(spare), zone_of) > 0) continue;
+    const Object added = std::exchange(spare, nullptr);
+    const k8s::ObjectName name = k8s::NameOf(*added);
+    k8s::Json node = k8s::NewObject(k8s::kNodes, name), patch;
+    node["metadata"]["labels"] = *k8s::Find(*added, "metadata.labels");
+    patch["status"] = *k8s::Find(*added, "status");
+    DOHLE_RETURN_IF_ERROR(world.Apply(k8s::WriteJson(node)));
+    DOHLE_RETURN_IF_ERROR(world.Patch("Node", name.name, k8s::WriteJson(patch)));
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 void AddNodeCommands(Script& script) {
@@ -77,12 +97,17 @@ void AddNodeCommands(Script& script) {
   script.AddCommand("drain", 1, [&world](const Step& step) { return Drain(world, step); });
   script.AddCommand("uncordon", 1,
                     [&world](const Step& step) { return Cordon(world, step.words[0], false); });
-  script.AddCommand("nodes", 1, [&world](const Step& step) -> Status {
+  const auto spares = std::make_shared<std::vector<Object>>();
+  script.AddCommand("fill-empty-zones", 0,
+                    [&world, spares](const Step&) { return FillEmptyZones(world, *spares); });
+  script.AddCommand("nodes", 1, [&world, spares](const Step& step) -> Status {
     const std::optional<size_t> kept = ParseNumber<size_t>(step.words[0]);
     if (!kept) return InvalidArgumentError("{} is not a number", step.words[0]);
     const std::vector<Object> nodes = world.List("Node");
-    for (size_t i = *kept; i < nodes.size(); ++i)
+    for (size_t i = *kept; i < nodes.size(); ++i) {
       DOHLE_RETURN_IF_ERROR(world.Delete("Node", k8s::NameOf(*nodes[i]).name));
+      spares->push_back(nodes[i]);
+    }
     return OkStatus();
   });
   script.AddCheck("hosts", 3, [&world](const Step& step) {

@@ -125,6 +125,7 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status, Tier tier) 
     const std::string name = k8s::FindString(*node, "metadata.name");
     if (k8s::ReadyStatus(*node) != "True" && Mentions(advice, "Node " + name)) Try("delete Node/" + name);
   }
+  if (Mentions(advice, "Add or uncordon a Node there")) Try("fill-empty-zones");
   CorrectMistakes(status, advice);
   if (tier == Tier::kSecond) RepairDamage(status, reason, advice);
   if (tier == Tier::kFirst) return OkStatus();

@@ -49,9 +49,8 @@ std::string VolumeAdvice(const Node& node, const NodeStates& states) {
         cause, claim.host);
   }
   if (!node.pod.volume_affinity_conflict) return "";
-  return "The Pod's volume can be used only on its own Node or in its own zone. Uncordon a Node there, or "
-         "make "
-         "room on it.";
+  return "The Pod's volume can be used only on its own Node or in its own zone. Add or uncordon a Node "
+         "there, or make room on one.";
 }
 
 }  // namespace
