@@ -23,8 +23,8 @@ MIB = 1 << 20
 SAMPLE_INTERVAL_S = 1
 # The largest allowed growth from the second quarter of the run to the last one, as a ratio and a number of
 # bytes. The allocated heap reveals leaks. The resident memory also reveals fragmentation.
-# The heap also moves in steps of about 2.5 MiB without a leak, because each thread keeps one zstd context, and the
-# I/O threads start and end with the load.
+# The heap also moves in steps of about 2.5 MiB without a leak, because each thread keeps one zstd context,
+# and the I/O threads start and end with the load.
 ALLOWED_GROWTH = {"allocated": (0.05, 2 * MIB), "resident": (0.05, 4 * MIB)}
 # A restart would hide a leak, so only this node is ever killed.
 KILLED_NODE_ID = 3
