@@ -296,6 +296,7 @@ env::Task<Status> Administrator::ListAndAcknowledge() {
   std::vector<std::string> ids;
   for (const kafka::Loss& loss : losses) {
     history_.reported_losses.insert({loss.topic, PartitionIndex(loss.partition)});
+    if (loss.has_directory()) history_.set_aside_losses.insert({loss.topic, PartitionIndex(loss.partition)});
     if (loss.acknowledged()) continue;
     world_.Note("The administrator acknowledges a loss. " + kafka::DescribeLoss(loss));
     ids.push_back(loss.id);

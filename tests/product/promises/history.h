@@ -207,7 +207,8 @@ struct History {
   std::vector<Disturbance> wrong_buckets;
   std::vector<StatusSample> statuses;  // They are in chronological order.
   std::vector<Destruction> destructions;
-  std::set<TopicPartition> reported_losses;  // The partitions that the cluster's list of losses has named.
+  std::set<TopicPartition> reported_losses;   // The partitions that the cluster's list of losses has named.
+  std::set<TopicPartition> set_aside_losses;  // Those of them whose loss names records that were set aside.
   // The records that some volume still had when the administrator acknowledged a loss, even if they were set aside.
   std::set<sim::RecordId> kept_records;
   // The records that were acknowledged before this time are in the first tier of the fault model.

@@ -53,7 +53,7 @@ class LinkChecker {
     return TransactionOf(id).records.at(static_cast<size_t>(id.index));
   }
   bool IsOwn(sim::RecordId id) const { return id.tracked() && source_.IsSentToStandby(WriteOf(id)); }
-  // Returns whether a fault has destroyed batches of the source's partition by `ms`.
+  // Returns whether a fault has destroyed batches of the source's partition by `ms`, or has made it set some aside.
   bool SourceHasLost(const TopicPartition& partition, int64_t ms) const;
   // Returns the topic's promotion if it has happened by `ms`, and otherwise null.
   const link::Promotion* PromotionBy(const std::string& topic, int64_t ms) const;
@@ -94,6 +94,7 @@ LinkChecker::LinkChecker(const History& source, const LinkHistory& history) : so
 }
 
 bool LinkChecker::SourceHasLost(const TopicPartition& partition, int64_t ms) const {
+  if (source_.first_tier_until_ms < ms && source_.set_aside_losses.contains(partition)) return true;
   return std::ranges::any_of(source_.destructions, [&](const Destruction& destruction) {
     return destruction.at_ms <= ms && destruction.first_offsets.contains(partition);
   });

@@ -113,6 +113,17 @@ TEST_F(LinkCheckerTest, ALossOfTheSourceExcusesNoMixture) {
   EXPECT_EQ(Verdict(), "");
 }
 
+TEST_F(LinkCheckerTest, RecordsThatTheSourceHasSetAsideCountAsLostOnlyInTheSecondTier) {
+  h_.comparisons.back().settled = false;
+  ++mirror().records[2].timestamp_ms;
+  source_.set_aside_losses.insert(orders_);
+  EXPECT_EQ(Verdict(), "A mirror differs from its source");
+  source_.first_tier_until_ms = 25'000;
+  EXPECT_EQ(Verdict(), "");
+  h_.comparisons.back().settled = true;
+  EXPECT_EQ(Verdict(), "A mirror differs from its source");
+}
+
 TEST_F(LinkCheckerTest, TheSourceMayReplaceOnlyALostMarker) {
   mirror().records[1].marker = original().records[1].marker = true;
   ++original().records[1].timestamp_ms;
