@@ -17,6 +17,8 @@ namespace {
 // does not remove other replicas before then. The leader recognises any value below -1, because -1 itself
 // means unknown.
 constexpr Offset kLogStartBeforeRebuild{-2};
+// This equals the longest pause that DiskPacer gives a leader or an in-sync follower.
+constexpr absl::Duration kMaxPauseWhenCaughtUp = absl::Seconds(1);
 
 // Requests space for fetched batches. Their content is examined only if ordinary records no longer fit.
 Status ClaimSpaceForFetched(const LocalLog& local, std::span<const char> bytes) {
@@ -211,6 +213,9 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
     }
     const bool in_sync = Contains(role_.leadership().in_sync_replicas, role_.node_id());
     pause_ = local_.PaceAppend(in_sync ? WritePriority::kInSyncFollower : WritePriority::kBackground);
+    // The leader's high watermark waits for a follower as soon as it has caught up, which is before the follower's
+    // metadata shows it in the ISR. A long pause would then stall the partition's producers.
+    if (log.log_end_offset() >= leader_high_watermark) pause_ = std::min(pause_, kMaxPauseWhenCaughtUp);
     if (appended.ok()) local_.OnAppend(appended->bytes, now_ms);
     if (appended.ok() && appended->bytes > 0) RecordCopy(*selected, old_end, leader_high_watermark);
   }
