@@ -116,6 +116,7 @@ class Observer {
     return std::max(model_.tier(), may_report ? Tier::kUnflushed : Tier::kFirst);
   }
   void ObserveCluster();
+  void ObserveOnlyController();
   void ObserveTopic(const std::string& name);
   Copies FindCopies() const;
   void Launch(ApplicationOptions options);
@@ -410,6 +411,16 @@ void Observer::OnChange(const Object& before, const Object& after) {
     history_.disturbances.push_back({NowMs(), kNever, /*silences_operator=*/true});
 }
 
+// A drain that leaves the only controller without a Node interrupts the quorum, and the operator cannot end that.
+void Observer::ObserveOnlyController() {
+  const Object pod = world_.Get("Pod", "main-controller-1000");
+  if (pod == nullptr || model_.placement().voters.size() != 1 ||
+      ValueAt(*pod, "status.conditions[type=PodScheduled].message").find("were unschedulable") ==
+          std::string::npos)
+    return;
+  history_.disturbances.push_back({NowMs(), NowMs()});
+}
+
 void Observer::CheckReadiness() {
   const auto is_silent = [](const FaultRecord& record) {
     return !record.ended && SilencesOperator(record.fault);
@@ -427,6 +438,7 @@ void Observer::CheckReadiness() {
 void Observer::Observe() {
   if (running_.empty()) return;
   ObserveCluster();
+  ObserveOnlyController();
   CheckReadiness();
   for (const auto& [topic, application] : running_) {
     ObserveTopic(topic);
