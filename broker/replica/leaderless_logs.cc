@@ -1,5 +1,7 @@
 #include "broker/replica/leaderless_logs.h"
 
+#include "broker/storage/segment/leader_epoch_scan.h"
+
 namespace dohle::replica {
 namespace {
 
@@ -20,10 +22,7 @@ void DescribeLog(const storage::Log& log, LeaderlessLogs::Description& descripti
     description.last_batch_epoch = previous_epoch;
     return;
   }
-  storage::Segment& segment = log.segments().at(log.segments().IndexOf(epoch_start));
-  const auto first = segment.Find(epoch_start);
-  segment.CloseFiles();
-  if (!first.ok() || !first->has_value() || (*first)->last_offset + 1 != end) return;
+  if (!storage::IsLastBatch(log.segments(), epoch_start, end)) return;
   description.lone_batch_offset = epoch_start.value();
   description.previous_epoch = previous_epoch;
 }

@@ -16,7 +16,6 @@ constexpr double kSecondsPerStep = 64e-6;
 // The permitted append rate halves each time that the backlog exceeds its limit by another tenth.
 constexpr double kHalvingsPerLimit = 10;
 constexpr double kMinPauseSeconds = 0.001;  // The timers of an event loop are no finer.
-constexpr absl::Duration kMaxForegroundPause = absl::Seconds(1);
 // Background writers can pause for longer. A broker that catches up can receive a full fetch response from
 // each of many leaders after every pause, so a shorter pause would not limit their total rate.
 constexpr absl::Duration kMaxBackgroundPause = absl::Seconds(10);

@@ -32,6 +32,9 @@
 
 namespace dohle::replica {
 
+// The longest pause of a writer for which producers wait.
+inline constexpr absl::Duration kMaxForegroundPause = absl::Seconds(1);
+
 // The sizes that follow from dohle.log.max.dirty.bytes. The comments give the values for its default.
 struct PacingLimits {
   static constexpr uint64_t kDefaultDirtyBytes = 128 << 20;
@@ -54,7 +57,7 @@ struct PacingLimits {
   // multiple of the limit, for any disk and any number of connections. The result is at most `longest`, so
   // that a hanging disk blocks no task for ever.
   absl::Duration Pause(uint64_t bytes, uint64_t own_bytes, uint64_t all_bytes, size_t writers,
-                       absl::Duration longest = absl::Seconds(1)) const;
+                       absl::Duration longest = kMaxForegroundPause) const;
 
   uint64_t directory_bytes;  // The backlog of all writers at which the large ones pause (128 MiB).
   uint64_t writer_bytes;     // The backlog at which a single writer pauses (16 MiB).

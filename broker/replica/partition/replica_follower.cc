@@ -3,6 +3,7 @@
 #include "broker/replica/partition/archive_leader.h"
 #include "broker/replica/partition/fetched_batches.h"
 #include "broker/storage/registry/recovered_tail.h"
+#include "broker/storage/segment/leader_epoch_scan.h"
 #include "broker/storage/set_aside.h"
 #include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/log.h"
@@ -17,8 +18,6 @@ namespace {
 // does not remove other replicas before then. The leader recognises any value below -1, because -1 itself
 // means unknown.
 constexpr Offset kLogStartBeforeRebuild{-2};
-// This equals the longest pause that DiskPacer gives a leader or an in-sync follower.
-constexpr absl::Duration kMaxPauseWhenCaughtUp = absl::Seconds(1);
 
 // Requests space for fetched batches. Their content is examined only if ordinary records no longer fit.
 Status ClaimSpaceForFetched(const LocalLog& local, std::span<const char> bytes) {
@@ -64,6 +63,16 @@ bool FirstBatchStraddles(std::span<const char> batches, Offset offset) {
   if (batches.size() < storage::kBatchHeaderBytes) return false;
   const storage::BatchHeader first = storage::DecodeBatchHeader(batches.data());
   return first.plausible() && first.base_offset < offset && offset <= first.last_offset();
+}
+
+// Returns the offset of the log's last batch if only that batch has an epoch above the leader's. Recovery cannot notice
+// such damage, because neither a CRC nor a following batch contradicts it. Blocks.
+std::optional<Offset> FindLastBatchWithFutureEpoch(const storage::Log& log, LeaderEpoch leader_epoch) {
+  if (log.latest_epoch() <= leader_epoch) return std::nullopt;
+  const Offset start = log.EndOffsetForEpoch(leader_epoch).end_offset;
+  if (start < log.local_start_offset() || !storage::IsLastBatch(log.segments(), start, log.log_end_offset()))
+    return std::nullopt;
+  return start;
 }
 
 // Checks an offset that comes from the leader.
@@ -215,7 +224,7 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
     pause_ = local_.PaceAppend(in_sync ? WritePriority::kInSyncFollower : WritePriority::kBackground);
     // The leader's high watermark waits for a follower as soon as it has caught up, which is before the follower's
     // metadata shows it in the ISR. A long pause would then stall the partition's producers.
-    if (log.log_end_offset() >= leader_high_watermark) pause_ = std::min(pause_, kMaxPauseWhenCaughtUp);
+    if (log.log_end_offset() >= leader_high_watermark) pause_ = std::min(pause_, kMaxForegroundPause);
     if (appended.ok()) local_.OnAppend(appended->bytes, now_ms);
     if (appended.ok() && appended->bytes > 0) RecordCopy(*selected, old_end, leader_high_watermark);
   }
@@ -303,6 +312,11 @@ env::Task<Status> ReplicaFollower::TruncateToDiverging(LeaderEpoch leader_epoch,
 env::Task<Status> ReplicaFollower::RestartAt(LeaderEpoch leader_epoch, Offset offset, FetchOwner owner) {
   auto truncate = [&](storage::Log& log) -> Status {
     DOHLE_RETURN_IF_ERROR(CheckNotNegative(offset));
+    if (const std::optional<Offset> damaged = FindLastBatchWithFutureEpoch(log, leader_epoch);
+        damaged && *damaged >= offset) {
+      return storage::SetAsideAndTruncate(log, *damaged, storage::SetAsideDescriptor::Origin::kCutOff,
+                                          [&] { return log.TruncateTo(*damaged); });
+    }
     // Retention or DeleteRecords has removed the records below the leader's log start offset.
     return RemoveRecords(offset, [&] { return log.TruncateFullyAndStartAt(offset); });
   };

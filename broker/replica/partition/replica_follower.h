@@ -102,6 +102,9 @@ class ReplicaFollower {
   // Discards the whole log and restarts it at `offset`. A follower calls this with the leader's log start
   // offset after OFFSET_OUT_OF_RANGE. If the follower is beyond the leader's log end, it uses
   // TruncateToDiverging() instead.
+  //
+  // The leader also returns that error if the epoch of the last batch is damaged. If only that batch has an epoch above
+  // `leader_epoch`, the method sets it aside and keeps the rest of the log. That is not reported as a loss.
   env::Task<Status> RestartAt(LeaderEpoch leader_epoch, Offset offset,
                               FetchOwner owner = FetchOwner::kUnchecked);
   // Empties the local log of a tiered partition and restarts it at the end of `prefix`, which is the starting

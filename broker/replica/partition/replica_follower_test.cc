@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "broker/replica/testing/test_lead.h"
 #include "broker/storage/set_aside_content.h"
 #include "broker/storage/tiered/remote_prefix.h"
@@ -69,6 +71,35 @@ TEST_F(ReplicaFollowerTest, SetsAsideRecordsAboveTheHighWatermarkOnlyAfterAResta
   ASSERT_TRUE(Run(follower->follower().RestartAt(LeaderEpoch(1), Offset(0))).ok());
   EXPECT_EQ(Segments("t-0"), "");
   EXPECT_EQ(Segments("-stray"), all);
+}
+
+TEST_F(ReplicaFollowerTest, ASingleBatchWithAFutureEpochIsDamageAndNoLoss) {
+  using enum storage::SetAsideDescriptor::Origin;
+  auto follower = Open(2);
+  const auto append = [&](int32_t epoch, int batches) {
+    Lead(*follower, {2}, 2, epoch, epoch);
+    for (int i = 0; i < batches; ++i) ASSERT_TRUE(Run(AppendTo(follower, 1, false)).ok());
+  };
+  // Restarts the broker with metadata that has only reached epoch 1, and returns the origins of what is set aside.
+  const auto restart = [&] {
+    follower = Open(2);
+    Lead(*follower, {1, 2}, 1, 1, 1);
+    EXPECT_TRUE(Run(follower->follower().Append(LeaderEpoch(1), {}, Offset(100), Offset(0), 1000)).ok());
+    EXPECT_TRUE(Run(follower->follower().RestartAt(LeaderEpoch(1), Offset(0))).ok());
+    std::multiset<storage::SetAsideDescriptor::Origin> origins;
+    const auto directories = storage::ListStrayDirectories(node_.env().file_system, "/data-2");
+    for (const storage::StrayDirectory& directory : *directories)
+      origins.insert(directory.descriptor->origin);
+    return origins;
+  };
+  append(0, 3);
+  append(7, 1);
+  EXPECT_EQ(restart(), std::multiset({kCutOff}));
+  EXPECT_EQ(Run(follower->follower().Position()).fetch_offset, Offset(3));
+  // Two batches confirm each other's epoch, so the cluster must have lost metadata.
+  append(7, 2);
+  EXPECT_EQ(restart(), std::multiset({kCutOff, kDiverged}));
+  EXPECT_EQ(Run(follower->follower().Position()).fetch_offset, Offset(0));
 }
 
 TEST_F(ReplicaFollowerTest, KeepsCommittedRecordsThatItCannotSetAside) {

@@ -102,6 +102,11 @@ StatusOr<bool> EpochsMatchBatches(const LeaderEpochCache& epochs, const SegmentL
   return true;
 }
 
+bool IsLastBatch(const SegmentList& segments, Offset offset, Offset end) {
+  const auto batch = FindReadableBatch(segments, offset);
+  return batch.ok() && batch->has_value() && (*batch)->last_offset + 1 == end;
+}
+
 Status RestoreBatchEpoch(const SegmentList& segments, const LeaderEpochCache& epochs, Offset offset,
                          Offset end) {
   constexpr uint64_t kEpochPosition = 12;  // The epoch follows the base offset and the length.

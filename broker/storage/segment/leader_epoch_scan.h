@@ -38,6 +38,10 @@ StatusOr<LeaderEpochCache> ScanLeaderEpochs(const SegmentList& segments);
 StatusOr<bool> EpochsMatchBatches(const LeaderEpochCache& epochs, const SegmentList& segments, Offset start,
                                   Offset end);
 
+// Returns true if a single readable batch holds all offsets from `offset` to the log's end offset `end`. If an epoch
+// begins at `offset`, no other batch confirms it, so it may be damaged. Blocks.
+bool IsLastBatch(const SegmentList& segments, Offset offset, Offset end);
+
 // Corrects the epoch of the batch at `offset` if the batches on both sides have the same epoch, which leaves only
 // one possible value. Followers refuse a batch with a wrong epoch, and no other replica may have it. `epochs`
 // describes the log up to its end offset `end`. Blocks.
