@@ -80,7 +80,7 @@ TEST_F(ReplicaFollowerTest, ASingleBatchWithAFutureEpochIsDamageAndNoLoss) {
     Lead(*follower, {2}, 2, epoch, epoch);
     for (int i = 0; i < batches; ++i) ASSERT_TRUE(Run(AppendTo(follower, 1, false)).ok());
   };
-  // Restarts the broker with metadata that has only reached epoch 1, and returns the origins of what is set aside.
+  // Restarts the broker with metadata that has only reached epoch 1, and returns the origins of all set-aside records.
   const auto restart = [&] {
     follower = Open(2);
     Lead(*follower, {1, 2}, 1, 1, 1);
