@@ -135,6 +135,12 @@ std::optional<DesiredObject> ProvenRevision::ProvenPod(const DesiredObject& pod,
   return std::nullopt;
 }
 
+bool ProvenRevision::HasRun(int32_t id) const {
+  // The record lacks a node that has joined since the Cluster was last healthy, although it may hold replicas.
+  return IsProvenNode(id) || std::ranges::any_of(membership_.nodes[id].claims,
+                                                 [](const Claim& claim) { return !claim.host.empty(); });
+}
+
 bool ProvenRevision::IsProvenNode(int32_t id) const {
   return record_.contains(kProvenNodes) &&
          std::ranges::count(resources::ParseIds(record_.at(kProvenNodes)), id) > 0;
@@ -267,7 +273,12 @@ void ProvenRevision::Record(bool healthy, bool stale, PlannedSteps* plan) const 
   const auto restarts = [](const PlannedStep& step) {
     return step.restart() != nullptr && step.restart()->replacement != nullptr;
   };
-  bool node_returns = false;
+  // A terminating Pod can disappear before this plan has been carried out.
+  const auto is_about_to_return = [this](const PodState& pod) {
+    return pod.deleting && now_ms_ < pod.deletion_time_ms;
+  };
+  bool node_returns =
+      std::ranges::any_of(updated_, is_about_to_return) || std::ranges::any_of(outdated_, is_about_to_return);
   std::vector<PlannedStep*> newcomers;
   for (PlannedStep& step : *plan) {
     auto* apply = std::get_if<ApplyObject>(&step.action);
@@ -275,7 +286,7 @@ void ProvenRevision::Record(bool healthy, bool stale, PlannedSteps* plan) const 
     if (stale && (creates_pod || restarts(step))) step.Postpone();
     if (!creates_pod) continue;
     const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*apply->body);
-    apply->has_predecessor = meta.ok() && IsProvenNode(NodeOf(*meta));
+    apply->has_predecessor = meta.ok() && HasRun(NodeOf(*meta));
     node_returns = node_returns || (apply->has_predecessor && step.runnable());
     if (!apply->has_predecessor) newcomers.push_back(&step);
     if (!alternatives_.contains(apply->key.name)) continue;

@@ -80,6 +80,8 @@ class ProvenRevision {
   // the ConfigMap that the result mounts to `needed`.
   std::optional<DesiredObject> ProvenPod(const DesiredObject& pod, std::vector<DesiredObject>* needed) const;
   bool IsProvenNode(int32_t id) const;
+  // Returns true if the node has had a Pod before.
+  bool HasRun(int32_t id) const;
   // These three methods handle a node whose Pod is missing, has the new revision, or has an older one. `next`
   // is the desired Pod with the new revision. They add any further objects that must exist to `needed`.
   void PlanMissingPod(DesiredObject* next, std::vector<DesiredObject>* needed);
