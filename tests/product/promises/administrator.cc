@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "broker/storage/files/compaction_state.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/client/loss_admin.h"
 #include "operator/api/decode.h"
@@ -94,6 +95,7 @@ Status Administrator::Recover(Tier tier) {
     DOHLE_RETURN_IF_ERROR(FollowAdvice(status, tier));
     next_action = world_.now() + kPatience;
   }
+  for (const std::string& topic : std::exchange(unclean_topics_, {})) SetUncleanElections(topic, false);
   return OkStatus();
 }
 
@@ -201,6 +203,7 @@ void Administrator::RepairDamage(const api::ClusterStatus& status, std::string_v
   for (const api::Condition& condition : status.conditions) bucket_damage_.FollowAdvice(condition.message);
   if (Mentions(advice, "delete the PersistentVolume") || reason == "PartitionsOffline")
     GiveUpDestroyedVolumes();
+  if (reason == "ReplicasDamaged") ServeWithheldRecords();
   if (status.quorum_recovery && !status.quorum_recovery->plan.empty())
     Try("annotate Cluster/" + name_ + " dohle.dev/approve=" + status.quorum_recovery->plan);
   const api::Condition* restored = api::FindCondition(status.conditions, "Restored");
@@ -213,6 +216,33 @@ void Administrator::RepairDamage(const api::ClusterStatus& status, std::string_v
         Mentions(advice, fmt::format("`kubectl dohle replace-volumes {} {}`", name_, broker.id)))
       Try(fmt::format("run dohle replace-volumes {} {}", name_, broker.id));
   }
+}
+
+void Administrator::ServeWithheldRecords() {
+  // A real administrator reads this in the leader's log, which the simulation does not keep.
+  for (const auto& [log, partition] : world_.PlacementOf(name_).partitions) {
+    const std::string pattern = fmt::format("*/{}/{}", log, storage::kCompactionStateFile);
+    const auto needs_rebuild = [&](NodeId id) {
+      for (const std::shared_ptr<Volume>& volume : world_.volumes()) {
+        if (volume->destroyed || !volume->claim.ends_with(fmt::format("-{}-{}", name_, id.value()))) continue;
+        for (const auto& [path, bytes] : FilesOf(*volume->disk, pattern)) {
+          if (storage::ParseCompactionState(bytes).value_or(storage::CompactionState()).needs_rebuild)
+            return true;
+        }
+      }
+      return false;
+    };
+    if (partition.in_sync.empty() || !std::ranges::all_of(partition.in_sync, needs_rebuild)) continue;
+    const std::string topic = log.substr(0, log.rfind('-'));
+    if (unclean_topics_.insert(topic).second) SetUncleanElections(topic, true);
+  }
+}
+
+void Administrator::SetUncleanElections(const std::string& topic, bool enabled) {
+  constexpr std::string_view kKey = "unclean.leader.election.enable";
+  if (world_.Get("Topic", topic) == nullptr)
+    return Try(fmt::format("configure {} {} {}", topic, kKey, enabled ? "true" : ""));
+  Try(fmt::format("patch Topic/{} {{spec: {{config: {{{}: {}}}}}}}", topic, kKey, enabled ? "true" : "null"));
 }
 
 void Administrator::GiveUpDestroyedVolumes() {

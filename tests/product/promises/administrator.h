@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -56,6 +57,9 @@ class Administrator {
   void CorrectMistakes(const api::ClusterStatus& status, std::string_view advice);
   void RepairDamage(const api::ClusterStatus& status, std::string_view reason, std::string_view advice);
   void GiveUpDestroyedVolumes();
+  // Follows the runbook DohleStorageFailing for the topics of which every in-sync replica needs a rebuild.
+  void ServeWithheldRecords();
+  void SetUncleanElections(const std::string& topic, bool enabled);
   // Returns true if no transaction hangs any more.
   bool AbortHangingTransactions();
   // Deletes the Cluster, waits until its Pods are gone, and sets `spec` to its last spec.
@@ -78,6 +82,7 @@ class Administrator {
   std::string archive_owner_;
   BucketDamage bucket_damage_{world_, history_};
   bool recreated_ = false;
+  std::set<std::string> unclean_topics_;  // They allow unclean elections until the Cluster is healthy.
 };
 
 }  // namespace dohle::product::promises
