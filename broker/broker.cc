@@ -304,8 +304,7 @@ void Broker::Parts::MakeComponents() {
                             control->broker_epoch, suspected_brokers, server_metrics, progress},
       incarnation_id);
   // A registration cannot express that no directory is left, so the controller would keep electing this broker.
-  data->replicas().directories().set_on_all_failed(
-      [this](const Status& status) { Fail("last log directory", status); });
+  data->replicas().directories().set_on_fatal(config().metadata_log_dir, std::bind_front(&Parts::Fail, this));
   if (store != nullptr) {
     archive_plane = std::make_unique<ArchivePlane>(
         security.controller_env(),

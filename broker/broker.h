@@ -29,7 +29,7 @@ namespace dohle {
 
 class Broker {
  public:
-  // Reports that the metadata log or the last log directory has failed. As in Apache Kafka, the node cannot
+  // Reports that the metadata log, its directory or the last log directory has failed. As in Apache Kafka, the node cannot
   // continue, so the owner must call Stop(). The function is called at most once, on any thread,
   // and not while the broker is stopping. After metadata::RestartForRecovery(), the owner must start a new Broker.
   using OnFailure = std::function<void(const Status&)>;

@@ -32,6 +32,10 @@ DirectorySummary DescribeOfflineDirectory(env::FileSystem& file_system, const st
   return {path, true, static_cast<int64_t>(space.total_bytes), static_cast<int64_t>(space.free_bytes)};
 }
 
+Status RepairAdvice(const std::vector<std::string>& paths) {
+  return env::MarkDeviceFailure(DataLossError("repair or replace the disk of {}", fmt::join(paths, " and ")));
+}
+
 }  // namespace
 
 LogDirectories::LogDirectories(env::Env& env, storage::LogRegistry& logs, const PartitionRegistry& partitions,
@@ -276,15 +280,15 @@ env::Task<void> LogDirectories::TakeOffline(DirectoryId id, Status cause) {
   }
   co_await OnIoThread(env_.blocking_pool, [&logs] { logs.clear(); });
   ReportIfAllFailed();
+  // The metadata log would notice only a lasting failure, and the operator waits for such a broker to stop.
+  if (on_fatal_ && path == metadata_path_) on_fatal_("metadata directory", RepairAdvice({path}));
 }
 
 void LogDirectories::ReportIfAllFailed(const Status& other_cause) const {
   const std::shared_ptr<const OfflineDirectories> failed = offline();
   DOHLE_CHECK(failed->ids.size() <= reserves_.size());
-  if (!on_all_failed_ || failed->ids.empty() || failed->ids.size() < reserves_.size()) return;
-  if (!other_cause.ok()) return on_all_failed_(other_cause);
-  on_all_failed_(env::MarkDeviceFailure(
-      DataLossError("repair or replace the disk of {}", fmt::join(failed->paths, " and "))));
+  if (!on_fatal_ || failed->ids.empty() || failed->ids.size() < reserves_.size()) return;
+  on_fatal_("last log directory", other_cause.ok() ? RepairAdvice(failed->paths) : other_cause);
 }
 
 void LogDirectories::RequestFailed(const TopicPartition& partition, std::string_view what,

@@ -41,11 +41,14 @@ class LogDirectories : public StorageListener {
                  PacingLimits pacing = PacingLimits(PacingLimits::kDefaultDirtyBytes));
   ~LogDirectories() override;
 
-  // Sets the function that ReportIfAllFailed() calls. Call it before any log is loaded.
-  void set_on_all_failed(std::function<void(const Status&)> callback) {
-    on_all_failed_ = std::move(callback);
+  // Sets the function that is called when the broker cannot continue, because its last log directory or the one at
+  // `metadata_path` has failed (KIP-858). The function's first argument names that part. Call it before any log is loaded.
+  using OnFatal = std::function<void(std::string_view part, const Status& cause)>;
+  void set_on_fatal(std::string metadata_path, OnFatal callback) {
+    metadata_path_ = std::move(metadata_path);
+    on_fatal_ = std::move(callback);
   }
-  // If all log directories are offline, calls the function from set_on_all_failed(). The function receives
+  // If all log directories are offline, calls the function from set_on_fatal(). The function receives
   // `other_cause` if that is an error. Otherwise, it receives a device failure, which allows the operator to
   // replace the disks. This method is thread-safe.
   void ReportIfAllFailed(const Status& other_cause = OkStatus()) const;
@@ -132,7 +135,8 @@ class LogDirectories : public StorageListener {
   storage::LogRegistry& logs_;
   const PartitionRegistry& partitions_;
   const int threads_;
-  std::function<void(const Status&)> on_all_failed_;
+  std::string metadata_path_;
+  OnFatal on_fatal_;
   OnOffline on_offline_;
   std::map<DirectoryId, storage::DiskReserve> reserves_;         // Only the constructor adds entries.
   std::map<DirectoryId, std::shared_ptr<DiskPacer>> pacers_;     // It has the keys of `reserves_`.

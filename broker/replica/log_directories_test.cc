@@ -32,7 +32,8 @@ class ReplicaCheckpointsTest : public ReplicaSetTest {
 // The operator replaces a disk after a device failure.
 TEST_F(ReplicaSetTest, UnlistableLastDirectoryStopsTheBrokerWithoutADeviceFailure) {
   Status reported;
-  replicas_->directories().set_on_all_failed([&](const Status& failure) { reported = failure; });
+  replicas_->directories().set_on_fatal("/metadata",
+                                        [&](std::string_view, const Status& failure) { reported = failure; });
   ASSERT_TRUE(directory_.file_system().Rename(Path(), SecondPath()).ok());
   Publish(true);
   EXPECT_TRUE(absl::IsNotFound(reported)) << reported;
