@@ -2,6 +2,9 @@
 // belong to another topic. Also tests the reported space and failures.
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <future>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -38,6 +41,22 @@ TEST_F(ReplicaSetTest, UnlistableLastDirectoryStopsTheBrokerWithoutADeviceFailur
   Publish(true);
   EXPECT_TRUE(absl::IsNotFound(reported)) << reported;
   EXPECT_FALSE(env::IsDeviceFailure(reported));
+}
+
+TEST_F(ReplicaSetTest, FailedMetadataDirectoryStopsTheBrokerAlthoughAnotherDirectoryWorks) {
+  Stop();
+  AddDirectory();
+  Start();
+  const auto reported = std::make_shared<std::promise<Status>>();
+  std::future<Status> cause = reported->get_future();
+  replicas_->directories().set_on_fatal(
+      Path(), [reported](std::string_view, const Status& failure) { reported->set_value(failure); });
+  Publish(true);
+  replicas_->directories().DirectoryFailed(
+      kFirstDirectory, {"t", PartitionIndex(0)},
+      env::MarkDeviceFailure(absl::DataLossError("the disk has failed")));
+  ASSERT_EQ(cause.wait_for(std::chrono::seconds(20)), std::future_status::ready);
+  EXPECT_TRUE(env::IsDeviceFailure(cause.get()));
 }
 
 TEST_F(ReplicaCheckpointsTest, RecreatedTopicInheritsNoCheckpoints) {
