@@ -13,6 +13,9 @@
 namespace dohle::product::promises {
 namespace {
 
+// A leader deletes an expired record within this time, which covers the rest of its segment and the interval of checks.
+constexpr int64_t kMaxRetentionDelayMs = 60'000;
+
 bool AnyOverlaps(const std::vector<Period>& periods, int64_t from_ms, int64_t until_ms) {
   return std::ranges::any_of(periods, [&](const Period& period) {
     return period.from_ms <= until_ms && from_ms <= period.until_ms;
@@ -59,8 +62,9 @@ class LinkChecker {
   const link::Promotion* PromotionBy(const std::string& topic, int64_t ms) const;
   // Returns whether a failover may have aborted the transaction of the record at `offset`.
   bool MayBeTorn(const Comparison& pair, int64_t offset, int64_t end) const;
-  bool HasExpired(const Comparison& pair, const LoggedRecord& record) const {
-    return pair.source.read_ms - record.timestamp_ms >= source_.topics.at(pair.partition.topic).retention_ms;
+  // Returns the time since the record's retention has ended, which is negative while it lasts.
+  int64_t ExpiredForMs(const Comparison& pair, const LoggedRecord& record) const {
+    return pair.source.read_ms - record.timestamp_ms - source_.topics.at(pair.partition.topic).retention_ms;
   }
   // Counts the records that the source had acknowledged before `ms`, and that lie at or beyond `end`.
   int64_t CountBeyond(const TopicPartition& partition, int64_t end, int64_t ms) const;
@@ -194,9 +198,12 @@ void LinkChecker::CheckMissingRecords(const Comparison& pair, int64_t end) {
   for (const auto& [offset, record] : pair.source.records) {
     if (offset >= end) break;
     if (pair.mirror.records.contains(offset)) continue;
-    // The source's start offset can fall when its leader changes, and a promoted topic has its own retention.
+    // The source's start offset can fall when its leader changes, and a promoted topic has its own retention. Even a
+    // healthy source raises that offset again only when its new leader applies the retention.
     const link::Promotion* promotion = PromotionBy(pair.partition.topic, pair.source.read_ms);
-    if (offset < pair.mirror.start && HasExpired(pair, record) && (!pair.settled || promotion != nullptr))
+    const int64_t expired_ms = ExpiredForMs(pair, record);
+    if (offset < pair.mirror.start && expired_ms >= 0 &&
+        (!pair.settled || promotion != nullptr || expired_ms <= kMaxRetentionDelayMs))
       continue;
     // Once retention has removed all copied records, `end` also covers offsets that were written after a failover.
     if (promotion != nullptr && promotion->failover && record.timestamp_ms > promotion->time_ms) continue;

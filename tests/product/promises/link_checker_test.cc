@@ -98,6 +98,16 @@ TEST_F(LinkCheckerTest, OnlyCompactionMayRemoveARecord) {
   EXPECT_EQ(Verdict(), "");
 }
 
+TEST_F(LinkCheckerTest, AMirrorMayStartAfterItsSourceOnlyWhileRetentionIsDue) {
+  Remove(mirror(), 0);
+  mirror().start = 1;
+  for (const int64_t retention_ms : {100'000, 150'000, 200'000}) {
+    source_.topics["orders"].retention_ms = retention_ms;
+    original().records[0].timestamp_ms = 10'000;
+    EXPECT_EQ(Verdict(), retention_ms == 150'000 ? "" : "A mirror lacks a record") << retention_ms;
+  }
+}
+
 TEST_F(LinkCheckerTest, FindsAMissedTombstone) {
   source_.topics["orders"].compacted = true;
   Remove(original(), 0);
