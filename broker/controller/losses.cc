@@ -9,7 +9,6 @@
 #include "broker/controller/unclean_recovery.h"
 #include "broker/metadata/doubtful_producers.h"
 #include "broker/metadata/losses.h"
-#include "broker/metadata/recovered_image.h"
 #include "broker/metadata/user_registry_record.h"
 #include "lib/base/log.h"
 #include "lib/kafka/internal_topics.h"
@@ -68,13 +67,6 @@ bool FlushesEveryRecord(const MetadataImage& image, const TopicImage& topic) {
   const metadata::ConfigMap& config = image.configs.Topic(topic.name);
   const auto entry = config.find("flush.messages");
   return entry != config.end() && entry->second == "1";
-}
-
-// The survivor of a recovery of the quorum may have missed that it had left the ISR.
-bool ProvesCompleteness(const LeaderlessLog& log) {
-  const LeaderEpoch last_written(std::max(log.last_batch_epoch, 0));
-  return log.was_in_sync && !log.lost_power &&
-         !metadata::SpansRecovery(last_written, LeaderEpoch(log.current_leader_epoch));
 }
 
 // Returns true if `elected` may have won only because the epoch of its last batch is damaged, which no checksum would

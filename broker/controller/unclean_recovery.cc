@@ -54,6 +54,27 @@ void RankLogs(ReplicaLogs& logs, LogComparison& comparison) {
     (rank(each) == rank(logs.front()) ? comparison.best : comparison.behind).push_back(each.first);
 }
 
+// Returns true if the replica on the absent `broker` had left the ISR, while enough others are intact.
+//
+// The metadata does not record who was in sync last, and the view of a replica that has crashed can be outdated. An
+// absent replica that was in sync would still be an eligible leader replica, however, unless its broker has registered
+// again. That cannot have happened if the registration is older than those views. All replicas that were in sync last
+// are then present, and fewer than min.insync.replicas of them may be damaged in the first tier of the fault model.
+bool IsProvenOutOfSync(const metadata::BrokerRegistration& broker, const PartitionView& partition,
+                       const ReplicaLogs& logs) {
+  const PartitionRegistration& state = partition.state;
+  if (!broker.fenced || !state.isr.empty() || !state.elr.empty()) return false;
+  int32_t witnesses = 0;
+  bool has_last_leader = false;
+  for (const auto& [id, log] : logs) {
+    if (!ProvesCompleteness(log) || log.damaged || log.start_metadata_offset < broker.epoch.value()) continue;
+    ++witnesses;
+    has_last_leader = has_last_leader || Contains(state.last_known_elr, id);
+  }
+  // Even with min.insync.replicas=1, no single log is trusted to have kept its end.
+  return has_last_leader && witnesses >= std::max(EffectiveMinIsr(partition), 2);
+}
+
 std::string BrokersText(const Replicas& brokers, std::string_view conjunction) {
   return fmt::format("broker {}", fmt::join(ToIds(Sorted(brokers)), fmt::format(" {} broker ", conjunction)));
 }
@@ -112,6 +133,13 @@ bool LogReports::CannotReport(const metadata::BrokerRegistration& broker) const 
   return report != nullptr && !report->supported;
 }
 
+// The survivor of a recovery of the quorum may have missed that it had left the ISR.
+bool ProvesCompleteness(const LeaderlessLog& log) {
+  const LeaderEpoch last_written(std::max(log.last_batch_epoch, 0));
+  return log.was_in_sync && !log.lost_power &&
+         !metadata::SpansRecovery(last_written, LeaderEpoch(log.current_leader_epoch));
+}
+
 bool NeedsUncleanRecovery(const PartitionRegistration& partition) {
   return metadata::HasNoCompleteReplica(partition);
 }
@@ -146,6 +174,10 @@ LogComparison CompareLogs(const DecisionContext& context, const PartitionView& p
     });
     comparison.awaited.erase(lost.begin(), lost.end());
   }
+  const auto unneeded = std::ranges::remove_if(comparison.awaited, [&](NodeId id) {
+    return IsProvenOutOfSync(*context.image.cluster.Broker(id), partition, logs);
+  });
+  comparison.awaited.erase(unneeded.begin(), unneeded.end());
   // A log that cannot be loaded is no intact copy, but an administrator may be able to save most of its records.
   // The election therefore proceeds without such logs only if they are a minority.
   if (2 * unloadable.size() >= state.replicas.size())

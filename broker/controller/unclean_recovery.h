@@ -6,8 +6,9 @@
 // change until a leader is elected or the broker restarts. The reports travel in heartbeats, because a controller
 // may have neither a route to the brokers' listeners nor credentials for them.
 //
-// Unlike KIP-966, the controller waits for all replicas and has no timeout. Any replica may hold the last intact
-// copy of a record, even one that had left the ISR.
+// Unlike KIP-966, the controller has no timeout. After damage, any replica may hold the last intact copy of a record,
+// even one that had left the ISR. The controller therefore waits for all replicas, unless those that were in sync last
+// have only crashed.
 #pragma once
 
 #include <map>
@@ -46,6 +47,9 @@ class LogReports {
   std::map<NodeId, Report> reports_;
 };
 
+// Returns true if the replica was in sync when its broker stopped, and nothing suggests that it has lost records since.
+bool ProvesCompleteness(const LeaderlessLog& log);
+
 // Returns true if `partition` has no leader and no replica that is known to be complete.
 //
 // If the feature eligible.leader.replicas.version is disabled, the ISR never becomes empty. If its last member
@@ -63,7 +67,8 @@ struct LogComparison {
 
 // Compares the reported logs of `partition`, which must have no leader. The most complete log has the newest
 // epoch in its last batch, and then the highest end offset. The comparison awaits neither an unregistered broker
-// nor a minority of logs that are too damaged to be loaded.
+// nor a minority of logs that are too damaged to be loaded. Nor does it await a fenced broker that had provably left the
+// ISR, if min.insync.replicas logs prove that they are complete. Those must be at least two, and include the last leader.
 //
 // The logs of Apache Kafka brokers cannot be compared. Such a replica is the best one if it was the last leader,
 // as in Apache Kafka, or if the reported logs have never held a record.

@@ -59,6 +59,35 @@ TEST_P(UncleanRecoveryTest, WaitsForEveryReplicaAndNamesTheMissingOne) {
   EXPECT_TRUE(DescribeWaitingPartitions(cluster.Context()).empty());
 }
 
+TEST_P(UncleanRecoveryTest, DoesNotWaitForAReplicaThatHadProvablyLeftTheIsr) {
+  cluster.SetFenced(3, true);
+  const PartitionRegistration& state = cluster.Partition("orders");
+  const LeaderlessLog witness{
+      .topic_id = topic_id,
+      .current_leader_epoch = state.leader_epoch.value(),
+      .last_batch_epoch = 0,
+      .log_end_offset = 10,
+      .was_in_sync = true,
+      .start_metadata_offset = cluster.image().cluster.Broker(NodeId(3))->epoch.value()};
+  // Returns whether the controller waits if `change` is applied to the report of broker 2.
+  const auto waits = [&](void (*change)(LeaderlessLog&), int32_t min_isr = 2) {
+    LeaderlessLog changed = witness;
+    change(changed);
+    cluster.ReportLogs(1, std::vector{witness});
+    cluster.ReportLogs(2, std::vector{changed});
+    const PartitionView view{*cluster.image().topics.Find(topic_id), PartitionIndex(0), state, {min_isr}};
+    return !CompareLogs(cluster.Context(), view).awaited.empty();
+  };
+  const bool has_eligible_leader_replicas = GetParam();
+  EXPECT_EQ(waits([](LeaderlessLog&) {}), !has_eligible_leader_replicas);
+  EXPECT_TRUE(waits([](LeaderlessLog&) {}, /*min_isr=*/3));
+  EXPECT_TRUE(waits([](LeaderlessLog& log) { log.was_in_sync = false; }, /*min_isr=*/1));
+  EXPECT_TRUE(waits([](LeaderlessLog& log) { log.lost_power = true; }));
+  EXPECT_TRUE(waits([](LeaderlessLog& log) { log.damaged = true; }));
+  EXPECT_TRUE(waits([](LeaderlessLog& log) { --log.start_metadata_offset; }))
+      << "broker 3 has registered since, so it may have been in sync after broker 2";
+}
+
 TEST_P(UncleanRecoveryTest, IgnoresTheBrokersOutsideTheAssignment) {
   cluster.AddBrokers({4, 5});
   Report(4, 0, 20);

@@ -193,6 +193,7 @@ env::Task<void> LossWatcher::ExamineStart(metadata::ImagePtr image) {
   };
   co_await OnIoThread(env_.blocking_pool, read);
   findings_ = std::move(stored);
+  start_metadata_offset_ = image->provenance.last_contained_offset;
   flushed_topics_.Load(all_text);
   const std::vector<std::shared_ptr<Partition>> partitions = partitions_.All();
   for (const auto& partition : partitions) co_await ExamineReplica(*image, used, *partition);
@@ -321,6 +322,7 @@ void LossWatcher::Annotate(std::vector<LeaderlessLogs::Description>& logs) const
     log.incomplete = findings_.incomplete_logs.contains(key);
     log.damaged = log.damaged || log.incomplete;
     log.lost_power = findings_.lost_power && start != starts_.end();
+    log.start_metadata_offset = start_metadata_offset_.value();
     log.flushed = flushed_topics_.Contains(log.topic_id);
     log.was_in_sync = !log.incomplete && start != starts_.end() && start->second != kNoOffset &&
                       start->second.value() == log.log_end_offset;
