@@ -56,7 +56,7 @@ void RankLogs(ReplicaLogs& logs, LogComparison& comparison) {
 
 // Returns true if the replica on the absent `broker` had left the ISR, while enough others are intact.
 //
-// The metadata does not record who was in sync last, and the view of a replica that has crashed can be outdated. An
+// The metadata does not record the last in-sync replicas, and the view of a replica that has crashed can be outdated. An
 // absent replica that was in sync would still be an eligible leader replica, however, unless its broker has registered
 // again. That cannot have happened if the registration is older than those views. All replicas that were in sync last
 // are then present, and fewer than min.insync.replicas of them may be damaged in the first tier of the fault model.
@@ -64,6 +64,9 @@ bool IsProvenOutOfSync(const metadata::BrokerRegistration& broker, const Partiti
                        const ReplicaLogs& logs) {
   const PartitionRegistration& state = partition.state;
   if (!broker.fenced || !state.isr.empty() || !state.elr.empty()) return false;
+  // With min.insync.replicas=1, a broker that crashed together with the others can have left the ISR afterwards, and no
+  // damage is in the first tier.
+  if (EffectiveMinIsr(partition) < 2) return false;
   int32_t witnesses = 0;
   bool has_last_leader = false;
   for (const auto& [id, log] : logs) {
@@ -71,8 +74,7 @@ bool IsProvenOutOfSync(const metadata::BrokerRegistration& broker, const Partiti
     ++witnesses;
     has_last_leader = has_last_leader || Contains(state.last_known_elr, id);
   }
-  // Even with min.insync.replicas=1, no single log is trusted to have kept its end.
-  return has_last_leader && witnesses >= std::max(EffectiveMinIsr(partition), 2);
+  return has_last_leader && witnesses >= EffectiveMinIsr(partition);
 }
 
 std::string BrokersText(const Replicas& brokers, std::string_view conjunction) {

@@ -81,7 +81,8 @@ TEST_P(UncleanRecoveryTest, DoesNotWaitForAReplicaThatHadProvablyLeftTheIsr) {
   const bool has_eligible_leader_replicas = GetParam();
   EXPECT_EQ(waits([](LeaderlessLog&) {}), !has_eligible_leader_replicas);
   EXPECT_TRUE(waits([](LeaderlessLog&) {}, /*min_isr=*/3));
-  EXPECT_TRUE(waits([](LeaderlessLog& log) { log.was_in_sync = false; }, /*min_isr=*/1));
+  EXPECT_TRUE(waits([](LeaderlessLog&) {}, /*min_isr=*/1));
+  EXPECT_TRUE(waits([](LeaderlessLog& log) { log.was_in_sync = false; }));
   EXPECT_TRUE(waits([](LeaderlessLog& log) { log.lost_power = true; }));
   EXPECT_TRUE(waits([](LeaderlessLog& log) { log.damaged = true; }));
   EXPECT_TRUE(waits([](LeaderlessLog& log) { --log.start_metadata_offset; }))

@@ -322,7 +322,8 @@ void LossWatcher::Annotate(std::vector<LeaderlessLogs::Description>& logs) const
     log.incomplete = findings_.incomplete_logs.contains(key);
     log.damaged = log.damaged || log.incomplete;
     log.lost_power = findings_.lost_power && start != starts_.end();
-    log.start_metadata_offset = start_metadata_offset_.value();
+    // Without a boot id, the broker cannot tell a crash from a power failure.
+    if (!findings_.boot_id.empty()) log.start_metadata_offset = start_metadata_offset_.value();
     log.flushed = flushed_topics_.Contains(log.topic_id);
     log.was_in_sync = !log.incomplete && start != starts_.end() && start->second != kNoOffset &&
                       start->second.value() == log.log_end_offset;
