@@ -44,8 +44,7 @@ class RollPlanner {
       if (!controllers_ && WaitReason().empty()) PlanPreferredElections(/*all=*/false);
       return;
     }
-    if (!controllers_ && nodes_.size() == 1 && !limits_.has_stopped_members && !nodes_.front().keep &&
-        !nodes_.front().changing && !nodes_.front().deleting) {
+    if (HasOnlyOneBroker() && !nodes_.front().keep && !nodes_.front().changing && !nodes_.front().deleting) {
       return SetWave({nodes_.front().id}, Intent::kRestartAtOnce, "this is the only broker");
     }
     SelectDownNodes();
@@ -69,6 +68,14 @@ class RollPlanner {
   }
 
  private:
+  bool HasOnlyOneBroker() const {
+    if (controllers_ || nodes_.size() != 1 || limits_.has_stopped_members) return false;
+    // A broker that has lost its Pod and its claims is no member any more, but it can still have replicas.
+    const auto is_alone = [this](const PartitionInfo& partition) {
+      return partition.replicas.size() == 1 && Has(partition.replicas, nodes_.front().id);
+    };
+    return topology_ == nullptr || std::ranges::all_of(topology_->partitions, is_alone);
+  }
   void SetWave(std::vector<NodeId> wave, Intent intent, std::string reason) {
     plan_.wave = std::move(wave);
     plan_.intent = intent;
