@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::runtime {
 
@@ -33,15 +33,16 @@ env::Task<void> Controller::ReconcileOne(k8s::ObjectName name) {
   Reconciled result = co_await reconcile_(name);
   if (observer_) observer_(name_, result.status(), executor_.clock().Now() - began);
   if (result.ok()) {
+    if (*result == kUnfinished) co_return;
     queue_->Forget(name);
     if (*result) queue_->AddAfter(name, **result);
     co_return;
   }
-  const absl::Duration delay = queue_->AddAfterFailure(name);
+  queue_->AddAfterFailure(name);
   // A conflict is not worth a warning. It only means that our copy was stale, and the watch will update it.
   if (absl::IsAborted(result.status())) co_return;
-  log::Warning("operator", "Cannot reconcile {} {}: {}. Retrying in {} ms.", name_, ToString(name),
-               Message(result.status()), absl::ToInt64Milliseconds(delay));
+  log::LimitedWarning("operator", "Cannot reconcile {} {}, and will retry: {}", name_, ToString(name),
+                      Message(result.status()));
 }
 
 env::Task<void> Controller::Stop() {

@@ -21,6 +21,9 @@ namespace dohle::runtime {
 // The result of a reconciliation. A duration requests another reconciliation after that time, even if nothing
 // changes. An error causes a retry with back-off.
 using Reconciled = StatusOr<std::optional<absl::Duration>>;
+// The result of a call that has only started work in the background, which queues the name again when it ends. Unlike
+// a success, such a call does not reset the back-off.
+inline constexpr absl::Duration kUnfinished = absl::InfiniteDuration();
 using Reconcile = std::function<env::Task<Reconciled>(k8s::ObjectName)>;
 
 // Is called after every reconciliation, for metrics.

@@ -140,6 +140,13 @@ class ControllerTest : public WorkQueueTest {
     if (failures_-- > 0) co_return UnavailableError("not now");
     co_return std::nullopt;
   }
+  // Alternates between a call that starts background work and a call that fails.
+  env::Task<Reconciled> StartOrFail(WorkQueue* queue, k8s::ObjectName name) {
+    began_.push_back(name.name);
+    if (began_.size() % 2 == 0) co_return UnavailableError("not now");
+    queue->Add(name);
+    co_return kUnfinished;
+  }
   int failures_ = 3;
 };
 
@@ -153,6 +160,20 @@ TEST_F(ControllerTest, RetriesUntilReconcileSucceeds) {
   world_.RunFor(absl::Minutes(5));
   EXPECT_EQ(began_, (Names{"a", "a", "a", "a"}));
   // The workers must end before the controller is destroyed.
+  Do([&] { env::Spawn(executor_, controller.Stop()); });
+}
+
+TEST_F(ControllerTest, UnfinishedCallsDoNotResetTheBackOff) {
+  Controller controller("test", executor_, node_.env().random, [&](k8s::ObjectName name) {
+    return StartOrFail(&controller.queue(), std::move(name));
+  });
+  Do([&] {
+    controller.Start(1);
+    controller.queue().Add(a_);
+  });
+  world_.RunFor(absl::Minutes(1));
+  EXPECT_GT(began_.size(), 10u);
+  EXPECT_LT(began_.size(), 30u);
   Do([&] { env::Spawn(executor_, controller.Stop()); });
 }
 

@@ -55,7 +55,10 @@ ClusterController::ClusterController(ControllerContext context, const ClusterDep
 
 env::Task<runtime::Reconciled> ClusterController::Reconcile(k8s::ObjectName name) {
   runtime::Reconciled result = co_await reconciler_.Reconcile(name);
-  if (!result.ok()) controller_.queue().AddAfter(name, kClusterResync);
+  // A step that keeps failing must not slow down the other changes, so this limits the back-off.
+  if (!result.ok()) controller_.queue().AddAfter(name, kClusterPoll);
+  // The status must also report an observation that takes too long.
+  if (result.ok() && *result == runtime::kUnfinished) controller_.queue().AddAfter(name, kClusterResync);
   co_return result;
 }
 

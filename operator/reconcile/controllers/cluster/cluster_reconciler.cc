@@ -18,7 +18,6 @@
 #include "operator/api/encode.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/act/broker_count_writer.h"
-#include "operator/reconcile/act/replacement_check.h"
 #include "operator/reconcile/common/api_delay.h"
 #include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
@@ -163,7 +162,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   }
   std::optional<KafkaObservation> kafka =
       state.kafka->Take(cluster, OperatorSecurity(credentials_, cluster->meta), began);
-  if (!kafka) co_return std::optional(kClusterResync);
+  if (!kafka) co_return std::optional(runtime::kUnfinished);
   co_return co_await Converge(std::move(cluster), *std::move(kafka));
 }
 
@@ -265,9 +264,6 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster, KafkaObs
   if (!observation.step_failure.ok()) {
     status = reporter_.Report(observed_at, &observation);
     DOHLE_CO_RETURN_IF_ERROR(co_await WriteStatus(cluster, std::move(status)));
-    // Kubernetes refuses an object until a user acts. The back-off for errors would retry that ten times a second,
-    // because it starts again with each pass that only waits for the observation of Kafka.
-    if (IsRejection(observation.step_failure)) co_return std::optional(kClusterPoll);
     co_return observation.step_failure;
   }
   co_return std::optional(long_wait ? resync : Poll(observation));
