@@ -148,8 +148,11 @@ void AddBrokers(const RequestContext& context, const metadata::MetadataImage& im
   const std::string& listener = context.connection.listener_name;
   for (const auto& [id, registration] : image.cluster.brokers) {
     const metadata::ListenerEndpoint* endpoint = registration.Endpoint(listener);
-    if (endpoint == nullptr || (registration.fenced && !fenced_too)) continue;
-    ListBroker(registration, *endpoint, &response->brokers);
+    if (registration.fenced ? !fenced_too : endpoint == nullptr) continue;
+    // Unlike Apache Kafka, we list a fenced broker even if it stopped before the listener was added. Otherwise, the
+    // operator would take it for unregistered, and would neither start it again nor remove it.
+    ListBroker(registration, endpoint == nullptr ? metadata::ListenerEndpoint() : *endpoint,
+               &response->brokers);
     response->brokers.back().is_fenced = registration.fenced;
   }
 }
