@@ -54,6 +54,13 @@ void RankLogs(ReplicaLogs& logs, LogComparison& comparison) {
     (rank(each) == rank(logs.front()) ? comparison.best : comparison.behind).push_back(each.first);
 }
 
+// Returns true if records or changes of the ISR may have vanished without a trace. A power failure takes the end of the
+// log, and the survivor of a recovery of the quorum may have missed that it had left the ISR.
+bool MayHaveForgotten(const LeaderlessLog& log) {
+  const LeaderEpoch last_written(std::max(log.last_batch_epoch, 0));
+  return log.lost_power || metadata::SpansRecovery(last_written, LeaderEpoch(log.current_leader_epoch));
+}
+
 // Returns true if the replica on the absent `broker` had left the ISR, while enough others are intact.
 //
 // The metadata does not record the last in-sync replicas, and the view of a replica that has crashed can be outdated. An
@@ -70,7 +77,7 @@ bool IsProvenOutOfSync(const metadata::BrokerRegistration& broker, const Partiti
   int32_t witnesses = 0;
   bool has_last_leader = false;
   for (const auto& [id, log] : logs) {
-    if (!ProvesCompleteness(log) || log.damaged || log.start_metadata_offset < broker.epoch.value()) continue;
+    if (log.damaged || MayHaveForgotten(log) || log.in_sync_metadata_offset < broker.epoch.value()) continue;
     ++witnesses;
     has_last_leader = has_last_leader || Contains(state.last_known_elr, id);
   }
@@ -135,12 +142,7 @@ bool LogReports::CannotReport(const metadata::BrokerRegistration& broker) const 
   return report != nullptr && !report->supported;
 }
 
-// The survivor of a recovery of the quorum may have missed that it had left the ISR.
-bool ProvesCompleteness(const LeaderlessLog& log) {
-  const LeaderEpoch last_written(std::max(log.last_batch_epoch, 0));
-  return log.was_in_sync && !log.lost_power &&
-         !metadata::SpansRecovery(last_written, LeaderEpoch(log.current_leader_epoch));
-}
+bool ProvesCompleteness(const LeaderlessLog& log) { return log.was_in_sync && !MayHaveForgotten(log); }
 
 bool NeedsUncleanRecovery(const PartitionRegistration& partition) {
   return metadata::HasNoCompleteReplica(partition);

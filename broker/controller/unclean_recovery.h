@@ -68,7 +68,7 @@ struct LogComparison {
 // Compares the reported logs of `partition`, which must have no leader. The most complete log has the newest
 // epoch in its last batch, and then the highest end offset. The comparison awaits neither an unregistered broker
 // nor a minority of logs that are too damaged to be loaded. Nor does it await a fenced broker that had provably left the
-// ISR, if min.insync.replicas is at least 2, and that many logs prove that they are complete, including the last leader's.
+// ISR, if min.insync.replicas is at least 2, and that many replicas, including the last leader, have only crashed since they were in sync.
 //
 // The logs of Apache Kafka brokers cannot be compared. Such a replica is the best one if it was the last leader,
 // as in Apache Kafka, or if the reported logs have never held a record.

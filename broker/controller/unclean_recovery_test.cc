@@ -67,8 +67,7 @@ TEST_P(UncleanRecoveryTest, DoesNotWaitForAReplicaThatHadProvablyLeftTheIsr) {
       .current_leader_epoch = state.leader_epoch.value(),
       .last_batch_epoch = 0,
       .log_end_offset = 10,
-      .was_in_sync = true,
-      .start_metadata_offset = cluster.image().cluster.Broker(NodeId(3))->epoch.value()};
+      .in_sync_metadata_offset = cluster.image().cluster.Broker(NodeId(3))->epoch.value()};
   // Returns whether the controller waits if `change` is applied to the report of broker 2.
   const auto waits = [&](void (*change)(LeaderlessLog&), int32_t min_isr = 2) {
     LeaderlessLog changed = witness;
@@ -82,10 +81,10 @@ TEST_P(UncleanRecoveryTest, DoesNotWaitForAReplicaThatHadProvablyLeftTheIsr) {
   EXPECT_EQ(waits([](LeaderlessLog&) {}), !has_eligible_leader_replicas);
   EXPECT_TRUE(waits([](LeaderlessLog&) {}, /*min_isr=*/3));
   EXPECT_TRUE(waits([](LeaderlessLog&) {}, /*min_isr=*/1));
-  EXPECT_TRUE(waits([](LeaderlessLog& log) { log.was_in_sync = false; }));
+  EXPECT_TRUE(waits([](LeaderlessLog& log) { log.in_sync_metadata_offset = -1; }));
   EXPECT_TRUE(waits([](LeaderlessLog& log) { log.lost_power = true; }));
   EXPECT_TRUE(waits([](LeaderlessLog& log) { log.damaged = true; }));
-  EXPECT_TRUE(waits([](LeaderlessLog& log) { --log.start_metadata_offset; }))
+  EXPECT_TRUE(waits([](LeaderlessLog& log) { --log.in_sync_metadata_offset; }))
       << "broker 3 has registered since, so it may have been in sync after broker 2";
 }
 

@@ -33,6 +33,12 @@ std::string FormatFindings(const Findings& findings) {
                                          log.high_watermark.value(), log.may_lack_more, log.was_alone)) +
             "\n";
   }
+  for (const auto& [key, offset] : findings.in_sync_at) {
+    const std::string topic_id = ToString(key.topic_id);
+    text +=
+        LineWithChecksum(fmt::format("in-sync {} {} {}", topic_id, key.partition.value(), offset.value())) +
+        "\n";
+  }
   for (const auto& [id, loss] : findings.losses) text += LineWithChecksum("loss " + FormatLoss(loss)) + "\n";
   return text;
 }
@@ -47,11 +53,15 @@ void AddStoredFindings(std::string_view text, bool crashed, Findings& findings) 
     const std::string_view fields = line.substr(line.find(' ') + 1);
     if (line != LineWithChecksum(fields)) continue;
     const std::vector<std::string_view> words = NonEmptyParts(fields, ' ');
+    const auto number = [&](size_t i) { return ParseNumber<int32_t>(words[i]).value_or(-1); };
+    const auto offset = [&](size_t i) { return Offset(ParseNumber<int64_t>(words[i]).value_or(0)); };
+    const auto key = [&] {
+      return TopicIdPartition{Uuid::Parse(words[1]).value_or(TopicId()), PartitionIndex(number(2))};
+    };
     if (words.size() == 7 && words[0] == "incomplete") {
-      const auto number = [&](size_t i) { return ParseNumber<int32_t>(words[i]).value_or(-1); };
-      findings.incomplete_logs[{Uuid::Parse(words[1]).value_or(TopicId()), PartitionIndex(number(2))}] = {
-          LeaderEpoch(number(3)), Offset(ParseNumber<int64_t>(words[4]).value_or(0)), number(5) != 0,
-          number(6) != 0};
+      findings.incomplete_logs[key()] = {LeaderEpoch(number(3)), offset(4), number(5) != 0, number(6) != 0};
+    } else if (words.size() == 4 && words[0] == "in-sync") {
+      findings.in_sync_at[key()] = offset(3);
     } else {
       const kafka::Loss loss = kafka::ParseLoss(fields.substr(fields.find(' ') + 1));
       findings.losses[LossIdOf(loss)] = loss;

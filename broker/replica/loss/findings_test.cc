@@ -9,6 +9,7 @@ namespace {
 Findings SomeFindings() {
   Findings findings{.boot_id = "boot", .lost_power = true, .quorum_generation = 2};
   findings.incomplete_logs[{Uuid(1, 2), PartitionIndex(3)}] = {LeaderEpoch(4), Offset(5), true, false};
+  findings.in_sync_at[{Uuid(1, 2), PartitionIndex(6)}] = Offset(7);
   const kafka::Loss loss{"t", Uuid(1, 2), 0, kafka::LossCause::kNoIntactCopy, 3, 6};
   findings.losses[LossIdOf(loss)] = loss;
   return findings;

@@ -193,7 +193,6 @@ env::Task<void> LossWatcher::ExamineStart(metadata::ImagePtr image) {
   };
   co_await OnIoThread(env_.blocking_pool, read);
   findings_ = std::move(stored);
-  start_metadata_offset_ = image->provenance.last_contained_offset;
   flushed_topics_.Load(all_text);
   const std::vector<std::shared_ptr<Partition>> partitions = partitions_.All();
   for (const auto& partition : partitions) co_await ExamineReplica(*image, used, *partition);
@@ -222,6 +221,9 @@ env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const st
   const bool was_in_sync = state->InIsr(node_id_) || absl::c_linear_search(state->elr, node_id_) ||
                            absl::c_linear_search(state->last_known_elr, node_id_);
   starts_[key] = was_in_sync ? end : kNoOffset;
+  // Without a boot id, a power failure would look like a crash.
+  if (was_in_sync && state->replicas.size() > 1 && !findings_.boot_id.empty())
+    findings_.in_sync_at[key] = image.provenance.last_contained_offset;
 
   IncompleteLog found{.leader_epoch = state->leader_epoch, .was_alone = state->replicas.size() == 1};
   bool is_listed = false;
@@ -322,8 +324,8 @@ void LossWatcher::Annotate(std::vector<LeaderlessLogs::Description>& logs) const
     log.incomplete = findings_.incomplete_logs.contains(key);
     log.damaged = log.damaged || log.incomplete;
     log.lost_power = findings_.lost_power && start != starts_.end();
-    // Without a boot id, the broker cannot tell a crash from a power failure.
-    if (!findings_.boot_id.empty()) log.start_metadata_offset = start_metadata_offset_.value();
+    if (const auto seen = findings_.in_sync_at.find(key); seen != findings_.in_sync_at.end())
+      log.in_sync_metadata_offset = seen->second.value();
     log.flushed = flushed_topics_.Contains(log.topic_id);
     log.was_in_sync = !log.incomplete && start != starts_.end() && start->second != kNoOffset &&
                       start->second.value() == log.log_end_offset;
@@ -399,6 +401,7 @@ env::Task<std::vector<Loss>> LossWatcher::Check() {
     const PartitionRegistration* state = FindReplica(*image, entry.first, node_id_);
     return state == nullptr || ServesInSync(*image, *state, node_id_);
   });
+  std::erase_if(findings_.in_sync_at, [&](const auto& entry) { return !starts_.contains(entry.first); });
   if (starts_.empty()) findings_.lost_power = false;
   // After a power failure, no topic is added until all replicas are in sync again. Until then, the list must
   // show which topics were fully flushed before the failure.

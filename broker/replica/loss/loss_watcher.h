@@ -96,7 +96,6 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   // eligible leader replica before the restart, its value is its log end offset at startup. Otherwise, the
   // value is kNoOffset.
   std::map<TopicIdPartition, Offset> starts_;
-  Offset start_metadata_offset_ = kNoOffset;  // The last offset of the image from which `starts_` was filled.
   Findings findings_;
   FlushedTopics flushed_topics_;
   // The content of kFindingsFile in each directory, if it is known.
