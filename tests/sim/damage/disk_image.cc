@@ -32,6 +32,12 @@ void RestoreDisk(const DiskImage& image, env::SimDisk& disk) {
   disk.SyncAll();
 }
 
+void SetBootId(uint32_t boot_id, env::SimDisk& disk) {
+  RestoreDisk({{"/proc/sys/kernel/random", {.is_directory = true}},
+               {"/proc/sys/kernel/random/boot_id", {.content = std::to_string(boot_id)}}},
+              disk);
+}
+
 bool IsWithin(const std::string& path, const std::string& root) {
   return path.starts_with(root) && (path.size() == root.size() || path[root.size()] == '/');
 }

@@ -29,6 +29,8 @@ using DiskImages = std::vector<DiskImage>;
 DiskImage CaptureDisk(env::SimDisk& disk);
 // Durably writes `image` to the empty `disk`.
 void RestoreDisk(const DiskImage& image, env::SimDisk& disk);
+// Sets the kernel's boot id. After a crash, a broker takes a new boot id for a power failure.
+void SetBootId(uint32_t boot_id, env::SimDisk& disk);
 // Returns whether `path` is `root` or lies below it.
 bool IsWithin(const std::string& path, const std::string& root);
 

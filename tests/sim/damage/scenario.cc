@@ -70,6 +70,7 @@ class DamageRun {
     for (size_t i = 0; i < kDamageNodes; ++i) {
       cluster_.node(i).SetWallClock(restarted_at);
       RestoreDisk(combination.disks[i], cluster_.node(i).disk());
+      SetBootId(stopped.boot_id, cluster_.node(i).disk());
     }
   }
   // The client's coroutines refer to members of this object, so they must be destroyed first.

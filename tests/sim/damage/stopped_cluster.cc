@@ -233,6 +233,7 @@ void WorkloadRun::StopAll() {
   } else {
     Note(kind == 2 ? "killed" : "power loss");
     result_.written = CaptureDisks();
+    if (kind != 2) ++result_.boot_id;
     for (size_t i = 0; i < kDamageNodes; ++i) {
       if (cluster_.running(i)) cluster_.Crash(i, kind == 2 ? CrashKind::kProcess : CrashKind::kPower);
     }
@@ -252,7 +253,10 @@ StatusOr<StoppedCluster> WorkloadRun::Execute() {
                   options.properties["min.insync.replicas"]);
   if (options.flush_every_message) Note("every write is synced");
   if (!options.without_pings.empty()) Note("no pings");
-  for (size_t i = 0; i < kDamageNodes; ++i) cluster_.Start(i);
+  for (size_t i = 0; i < kDamageNodes; ++i) {
+    SetBootId(result_.boot_id, cluster_.node(i).disk());
+    cluster_.Start(i);
+  }
   DOHLE_RETURN_IF_ERROR(inspector_.Retry([this] { return CreateTopics(); }));
   constexpr int kRounds = 3;
   for (int round = 0; round < kRounds; ++round) {

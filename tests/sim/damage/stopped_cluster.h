@@ -15,7 +15,8 @@ namespace dohle::sim {
 struct StoppedCluster {
   std::string description;
   ClusterOptions options;
-  absl::Duration age;  // The simulated time at which the last node stopped.
+  absl::Duration age;    // The simulated time at which the last node stopped.
+  uint32_t boot_id = 1;  // The boot id of all nodes. A power loss changes it.
   DiskImages disks;
   DiskImages written;               // The disks with the unsynced writes that a power loss has discarded.
   std::vector<DiskImages> backups;  // The disks at earlier times, oldest first.
