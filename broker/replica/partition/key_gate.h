@@ -15,6 +15,7 @@
 // milliseconds.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>
@@ -109,6 +110,9 @@ class KeyGate {
   // Adds the moved records of a batch to the statistics of late records. Call it if Judge() has found the
   // batch late and the log has not recognised it as a duplicate.
   void CountLateRecords(const storage::ScannedKeys& keys, const KeyProducer& producer, int64_t now_ms);
+  // Restarts the wait of kQuietMs. Call it before Advance() while the partition has too few in-sync replicas, because
+  // the batches that producers keep retrying then never reach Judge().
+  void OnUnwritable(int64_t now_ms) { quiet_at_ms_ = std::max(quiet_at_ms_, now_ms + kQuietMs); }
   // Sets this partition's barrier when it is due, and returns the leader's report to the controller. The
   // report contains a barrier that the metadata does not have yet. It also lowers any stored barrier that is
   // beyond `log_end`. Call this regularly while partitions are being added.

@@ -91,6 +91,15 @@ TEST_F(KeyGateTest, WaitsForAThrottledProducer) {
   EXPECT_EQ(BarrierAfter(1'000), 10);
 }
 
+TEST_F(KeyGateTest, AnUnwritablePartitionIsNotQuiet) {
+  Configure("2>4:?,?", 4);
+  EXPECT_EQ(BarrierAfter(0), -1);
+  EXPECT_EQ(BarrierAfter(4'000), -1);
+  gate_.OnUnwritable(now_ms_);
+  EXPECT_EQ(BarrierAfter(4'000), -1);
+  EXPECT_EQ(BarrierAfter(1'000), 10);
+}
+
 TEST_F(KeyGateTest, NeitherProducersNorElectionsNorFollowersProlongTheSwitch) {
   Configure("2>4:?,?", 4);
   for (int second = 1; second < 30; ++second) {

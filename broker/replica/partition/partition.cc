@@ -109,6 +109,7 @@ env::Task<KeyProgress> Partition::AdvanceKeyGrowth() {
   // A replica that accepts no appends reports nothing. Its log may be short only because it is being restored
   // or rebuilt, and KeyGate would lower the barriers to that temporary log end.
   if (key_gate_ == nullptr || !role_.CheckAppend(/*acks_all=*/false).ok()) co_return KeyProgress();
+  if (!role_.CheckAppend(/*acks_all=*/true).ok()) key_gate_->OnUnwritable(role_.context().NowMs());
   co_return key_gate_->Advance(role_.leadership().leader_epoch, local_.log().log_end_offset(),
                                local_.high_watermark(), role_.context().NowMs());
 }
