@@ -248,7 +248,7 @@ void Checker::JudgeLoss(const Write& write, const Scan& scan) {
   const int64_t deadline_ms = scan.settled ? scan.ended_ms + kMaxUnreportedLossMs : kNever;
   if (IsReported(*cause, scan.partition, deadline_ms)) {
     result_.limits.insert(*excuse);
-  } else if (cause->power_cut && ShowedRisk(*cause)) {
+  } else if ((cause->power_cut || cause->torn_ends.contains(scan.partition)) && ShowedRisk(*cause)) {
     result_.limits.insert(kUnflushedTail);
   } else if (scan.settled || (!scan.point_ms && !IsServedAfter(write, scan.began_ms))) {
     // The record may expire before any scan of a healthy Cluster.

@@ -283,6 +283,16 @@ TEST_F(PromiseCheckerTest, APowerCutMayLoseRecordsOnlyIfTheStatusShowsTheRisk) {
   EXPECT_EQ(Verdict(), kUnflushedTail);
 }
 
+TEST_F(PromiseCheckerTest, ATornEndMayLoseRecordsOnlyIfTheStatusShowsTheRisk) {
+  Destruction& corruption = Destroy();
+  h_.statuses.front().fault_tolerant = false;
+  EXPECT_EQ(Verdict(), kUnreported);
+  corruption.torn_ends.insert(orders_);
+  EXPECT_EQ(Verdict(), kUnflushedTail);
+  h_.statuses.front().fault_tolerant = true;
+  EXPECT_EQ(Verdict(), kUnreported);
+}
+
 TEST_F(PromiseCheckerTest, ARestorePointHasTheEarlierRecords) {
   scan().records.pop_back();
   scan().point_ms = 15'000;

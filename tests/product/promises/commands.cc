@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "broker/storage/files/checkpoint_file.h"
 #include "operator/api/decode.h"
 #include "operator/k8s/object.h"
 #include "tests/product/checks.h"
@@ -294,6 +295,20 @@ Copies Observer::FindCopies() const {
   return copies;
 }
 
+// Returns true if the batch at `offset` is the last one of `partition`, and no volume's recovery point is above it.
+bool IsUnflushedEnd(World& world, const Copies& copies, const TopicPartition& partition, int64_t offset) {
+  const auto next = copies.batches.upper_bound({partition, offset});
+  if (next != copies.batches.end() && next->first == partition) return false;
+  for (const std::shared_ptr<Volume>& volume : world.volumes()) {
+    if (volume->destroyed || IsPartOf(volume->claim, kStandby)) continue;
+    for (const auto& [path, text] : FilesOf(*volume->disk, "*/recovery-point-offset-checkpoint")) {
+      const auto points = storage::ParseOffsetCheckpoint(text).value_or(storage::OffsetCheckpoint());
+      if (points.contains(partition) && points.at(partition).value() > offset) return false;
+    }
+  }
+  return true;
+}
+
 void Observer::OnFault(const Fault& fault, bool done) {
   if (fault.kind == FaultKind::kRestartOperator)
     operator_back_ms_ = NowMs() + absl::ToInt64Milliseconds(kLeaseWait);
@@ -325,6 +340,11 @@ void Observer::OnFault(const Fault& fault, bool done) {
   // A Node that is lost also loses its power.
   destruction.power_cut = fault.kind == FaultKind::kPowerCut || fault.kind == FaultKind::kLoseNode;
   destruction.in_place = in_place || destruction.power_cut;
+  for (const auto& [partition, offset] : destruction.first_offsets) {
+    if (fault.kind == FaultKind::kCorruptFiles &&
+        IsUnflushedEnd(world_, copies_before_fault_, partition, offset))
+      destruction.torn_ends.insert(partition);
+  }
   destruction.durable_ms = written_back_ms_;
   destruction.point_ms = bucket.has_occurred() ? 0 : administrator_.backup().last_point_ms;
   std::string text = "The fault has destroyed the last copies of batches:";

@@ -167,6 +167,9 @@ struct Destruction {
   std::map<TopicPartition, int64_t> first_offsets;
   // The partitions of which another volume has batches on both sides of that offset, because of an earlier fault.
   std::set<TopicPartition> holes;
+  // The partitions in which the fault has corrupted only the last batch, which no checkpoint had marked as flushed. After
+  // a crash, such a batch looks like a torn write.
+  std::set<TopicPartition> torn_ends;
 };
 
 // The lag of a group in one partition, while nothing is produced or consumed.
