@@ -8,6 +8,7 @@ import contextlib
 import dataclasses
 import json
 import time
+import zlib
 
 import pytest
 
@@ -238,6 +239,21 @@ def test_an_ordinary_growth_fails_no_send_of_librdkafka_without_retries(ground):
         equal(
             expected, [send.value for send in stored if send.partition == partition], f"partition {partition}"
         )
+
+
+def test_a_producer_that_chooses_its_partition_is_not_disconnected_again_and_again(ground):
+    """Its records stay late whatever it learns, and librdkafka waits longer after each disconnect."""
+    topic = ground.topic("chosen", 2, **{PARTITIONER: "crc32"})
+    kcat = [packages.command("kcat", "kcat"), "-b", ground.cluster.bootstrap, "-P", "-t", topic, "-K:"]
+    keys = [f"key-{i}" for i in range(400)]
+    run(kcat, stdin="".join(f"{key}:before\n" for key in keys))
+    alter(ground, [topic], 4)
+    await_open(ground, topic, 4)
+    late = "".join(f"{key}:late\n" for key in keys if zlib.crc32(key.encode()) % 4 == 2)
+    one_by_one = ["-p", "0", "-X", "batch.num.messages=1", "-X", "max.in.flight=1", "-d", "broker"]
+    code, _, log = run([*kcat, *one_by_one], stdin=late, check=False)
+    equal([], [line for line in log.splitlines() if "Disconnected" in line], "the disconnects")
+    equal(0, code, "the exit code of kcat")
 
 
 @pytest.mark.release

@@ -39,6 +39,9 @@ constexpr int16_t kNoAcks = 0;
 // A response explains and logs only this many rejected batches. The others get only their error code, because
 // an explanation can be 40 times as large as its batch.
 constexpr int kMaxExplainedRejections = 100;
+// A producer that chooses its partitions itself keeps sending late records after a disconnect. If it were disconnected
+// more often than this, librdkafka's delay before it reconnects would grow to 10 seconds, and stall all its sends.
+constexpr absl::Duration kMinTimeBetweenDisconnects = absl::Seconds(15);
 
 // The state that the partitions of one request share.
 struct ProduceProgress {
@@ -202,7 +205,8 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
     co_return reply;
   }
   const replica::Appended& result = *appended;
-  if (result.stale_producer) context.connection.draining = true;
+  const bool is_new = context.received_at - context.connection.opened_at < kMinTimeBetweenDisconnects;
+  if (result.stale_producer && !(result.late && is_new)) context.connection.draining = true;
   if (result.late) {
     log::LimitedWarning(
         "server",

@@ -84,6 +84,7 @@ ClientConnection::ClientConnection(std::unique_ptr<env::Connection> stream, std:
   info_.client_host = stream_->peer().host;
   info_.client_address = "/" + info_.client_host;
   info_.client_port = stream_->peer().port;
+  info_.opened_at = stream_->executor().clock().Now();
   info_.listener_name = options.listener_name;
   info_.charge_memory = [this](int64_t bytes) {
     memory_.Adjust(bytes);
