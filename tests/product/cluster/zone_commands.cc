@@ -155,8 +155,11 @@ void ZoneGuard::JudgeSpread(const Inspection& now) {
       std::set<std::string> used;
       for (const NodeId id : partition.replicas) used.insert(zones_[id]);
       Spread& spread = spreads_[fmt::format("{}-{}", ToString(topic.id), partition.index)];
-      if (spread.replicas != partition.replicas.size() || used.size() >= spread.zones) {
-        spread = {partition.replicas.size(), used.size()};
+      if (spread.replicas != partition.replicas.size()) spread = {partition.replicas.size(), 0};
+      if (used.size() >= spread.zones) {
+        // While one zone replaces another, a new partition can use both. It cannot keep more zones than are listed.
+        spread.zones =
+            std::max(spread.zones, listed_.empty() ? used.size() : std::min(used.size(), listed_.size()));
       } else {
         Suspect(fmt::format("{}-{} has gone from {} zones to {}.", topic.name, partition.index, spread.zones,
                             used.size()),
