@@ -452,6 +452,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
     metadata_log->AddPublisher(shares.get());
     metadata_log->AddPublisher(&group_plane->publisher);
     metadata_log->AddPublisher(&transactions->publisher());
+    metadata_log->AddPublisher(&participant->coordinators);
     metadata_log->AddPublisher(&control->awaited_heartbeats);
   }
   if (config().controller_role) {

@@ -92,6 +92,11 @@ env::Task<CoordinatorClient::Reply> RoutingCoordinatorClient::AddPartitions(
   co_return reply;
 }
 
+env::Task<void> RoutingCoordinatorClient::Publish(const metadata::MetadataUpdate& update) {
+  queue_.DisconnectIf([&update](NodeId broker) { return IsFencedOrGone(*update.after, broker); });
+  co_return;
+}
+
 env::Task<PartitionErrors> RoutingCoordinatorClient::Send(NodeId broker, env::Endpoint endpoint,
                                                           const TransactionPartitions& transaction) {
   const auto done = std::make_shared<env::OneShot<PartitionErrors>>();

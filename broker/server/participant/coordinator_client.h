@@ -40,13 +40,16 @@ class CoordinatorClient {
 // Finds the coordinator in the metadata. It calls this broker's own coordinator directly, and the others over the
 // inter-broker listener. Those may run Dohle or Apache Kafka (KIP-890). A few requests may be in flight on each
 // connection, and the transactions that have to wait are then sent together.
-class RoutingCoordinatorClient : public CoordinatorClient {
+class RoutingCoordinatorClient : public CoordinatorClient, public metadata::MetadataPublisher {
  public:
   // The transport of `env` must reach `listener` on the other brokers. The references must outlive this object.
   RoutingCoordinatorClient(NodeId node_id, std::string listener, const metadata::MetadataCache& metadata,
                            coordinator::TransactionCoordinator& local, env::Env& env);
 
   env::Task<Reply> AddPartitions(const TransactionPartitions& transaction) override;
+  std::string_view name() const override { return "transaction verifications"; }
+  // Fails the calls to fenced brokers, and closes their connections, which a power cut may have ended unnoticed.
+  env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
   // Fails all current and later calls to other brokers. It must run on the environment's first executor.
   env::Task<void> Stop() { return queue_.Stop(); }
 
