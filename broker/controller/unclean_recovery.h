@@ -68,7 +68,8 @@ struct LogComparison {
 // Compares the reported logs of `partition`, which must have no leader. The most complete log has the newest
 // epoch in its last batch, and then the highest end offset. The comparison awaits neither an unregistered broker
 // nor a minority of logs that are too damaged to be loaded. Nor does it await a fenced broker that had provably left the
-// ISR, if min.insync.replicas is at least 2, and that many replicas, including the last leader, have only crashed since they were in sync.
+// ISR. That proof needs a min.insync.replicas of at least 2, and as many replicas that have only crashed since they were
+// in sync. One of them must be the last leader.
 //
 // The logs of Apache Kafka brokers cannot be compared. Such a replica is the best one if it was the last leader,
 // as in Apache Kafka, or if the reported logs have never held a record.

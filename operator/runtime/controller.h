@@ -21,8 +21,8 @@ namespace dohle::runtime {
 // The result of a reconciliation. A duration requests another reconciliation after that time, even if nothing
 // changes. An error causes a retry with back-off.
 using Reconciled = StatusOr<std::optional<absl::Duration>>;
-// The result of a call that has only started work in the background, which queues the name again when it ends. Unlike
-// a success, such a call does not reset the back-off.
+// A reconciler returns this if it has only started work in the background. The controller then neither resets the
+// back-off nor schedules another call, so the reconciler must queue the name again when that work has ended.
 inline constexpr absl::Duration kUnfinished = absl::InfiniteDuration();
 using Reconcile = std::function<env::Task<Reconciled>(k8s::ObjectName)>;
 

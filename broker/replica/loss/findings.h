@@ -43,8 +43,8 @@ struct Findings {
   int64_t quorum_generation = 0;
   std::map<TopicIdPartition, IncompleteLog> incomplete_logs;  // An entry stays until its replica is in sync.
   // The replicas that were in sync or eligible when the broker started, with the last offset of the metadata that showed
-  // it. The registration removes them from the ISR, so the process after a second crash could not find that out. An
-  // entry stays until its replica is in sync again.
+  // it. The broker's registration removes these replicas from the ISR, so the metadata no longer shows it after a second
+  // crash. An entry stays until its replica is in sync again.
   std::map<TopicIdPartition, Offset> in_sync_at;
   std::map<std::string, kafka::Loss> losses;  // The losses that the metadata lacks. The keys are their ids.
 

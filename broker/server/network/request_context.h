@@ -61,6 +61,7 @@ struct ConnectionInfo {
   std::function<bool(const kafka::Principal&)> is_revoked;
   // No further request starts before this time, because the client has exceeded a quota (KIP-219).
   env::MonotonicTime muted_until;
+  // The time at which the broker began to serve the connection.
   env::MonotonicTime opened_at;
   uint16_t client_port = 0;  // The peer's TCP port.
   // The client's library, as its last ApiVersions request has named it (KIP-511). Both are empty until then.

@@ -23,6 +23,7 @@ void AddKafkaCommands(Script& script);
 // Adds the check `brokers-by-zone`, and the command `guard-zones`, which enforces these rules from then on:
 //
 // - While the Cluster lists zones, a partition never ends up in fewer zones unless its number of replicas changes.
+//   A partition that has spread over more zones than were listed at that time may give up the additional ones.
 // - While a listed zone is down, the autoscaler removes no broker, and only a replacement of volumes begins to move a
 //   replica.
 // - The rack of a broker is the zone of its Node.

@@ -44,7 +44,8 @@ inline constexpr int64_t kRestorePointSlackMs = 2000;
 using Limit = std::string_view;
 // The records had no other copy, and the cluster has reported their loss.
 inline constexpr Limit kLastCopyDestroyed = "last-copy-destroyed";
-// A power cut or a corrupt last batch has destroyed unflushed records, which leaves no evidence. The status did not claim fault tolerance.
+// A power cut or a corrupt last batch has destroyed unflushed records, which leaves no evidence. The status did not
+// claim fault tolerance.
 inline constexpr Limit kUnflushedTail = "unflushed-tail";
 // The records follow a destroyed batch of their log, so they were set aside and reported.
 inline constexpr Limit kBehindDamage = "behind-damage";

@@ -29,7 +29,7 @@ using DiskImages = std::vector<DiskImage>;
 DiskImage CaptureDisk(env::SimDisk& disk);
 // Durably writes `image` to the empty `disk`.
 void RestoreDisk(const DiskImage& image, env::SimDisk& disk);
-// Sets the kernel's boot id. After a crash, a broker takes a new boot id for a power failure.
+// Sets the kernel's boot id. If it has changed after a crash, the broker concludes that the power has failed.
 void SetBootId(uint32_t boot_id, env::SimDisk& disk);
 // Returns whether `path` is `root` or lies below it.
 bool IsWithin(const std::string& path, const std::string& root);
