@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/replica/fetcher/fetch_plan.h"
 #include "lib/base/ids.h"
 #include "lib/kafka/loss.h"
 

@@ -81,7 +81,8 @@ void RefuseRecords(storage::ValidationResult& invalid, bool explain, PartitionRe
 // Refuses a batch with keys that have moved to another partition, and makes its producer refresh its metadata.
 void RefuseLateRecords(RequestContext& context, const TopicPartition& partition, bool explain,
                        PartitionResult* reply) {
-  // KafkaJS, which does not name its library, can lose records after a disconnect.
+  // kMinTimeBetweenDisconnects does not apply here, because every send of a moved key fails until the producer has
+  // refreshed its metadata. KafkaJS, which does not name its library, can lose records after a disconnect.
   if (!context.connection.client_software_name.empty()) context.connection.draining = true;
   if (!explain) return Refuse(ErrorCode::kInvalidRecord, "", reply);
   log::LimitedWarning("server",
