@@ -158,7 +158,7 @@ env::Task<Status> FaultyClient::Delete(k8s::Resource resource, k8s::ObjectName n
 }
 env::Task<Status> FaultyClient::NotifyAndDelete(k8s::Resource resource, k8s::ObjectName name,
                                                 k8s::DeleteOptions options) {
-  if (before_delete_) before_delete_(resource, name);
+  if (before_delete_) before_delete_(resource, name, options);
   co_return co_await inner_.Delete(resource, std::move(name), std::move(options));
 }
 

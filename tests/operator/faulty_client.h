@@ -38,8 +38,9 @@ class FaultyClient : public k8s::Client {
   void ForbidList(const k8s::Resource& resource, std::string ns) {
     forbidden_ = {resource.plural, std::move(ns)};
   }
-  // Sets the one function that is called just before the inner client deletes an object.
-  using DeleteObserver = std::function<void(const k8s::Resource& resource, const k8s::ObjectName& name)>;
+  // Sets the one function that is called just before the inner client is asked to delete an object.
+  using DeleteObserver = std::function<void(const k8s::Resource& resource, const k8s::ObjectName& name,
+                                            const k8s::DeleteOptions& options)>;
   void BeforeDelete(DeleteObserver observer) { before_delete_ = std::move(observer); }
   // Returns true while the inner client handles a dry run. That client must not suspend.
   bool in_dry_run() const { return in_dry_run_; }

@@ -106,9 +106,15 @@ void FaultModel::Start() {
   };
   for (const Object& pod : world_.List("Pod")) on_change(nullptr, pod);
   world_.OnChange(on_change);
-  world_.operator_client().BeforeDelete([this](const k8s::Resource& resource, const k8s::ObjectName& name) {
-    if (resource == k8s::kPods && IsPartOf(name.name, "main")) OnOperatorDeletesPod(name);
-  });
+  world_.operator_client().BeforeDelete(
+      [this](const k8s::Resource& resource, const k8s::ObjectName& name, const k8s::DeleteOptions& options) {
+        if (resource != k8s::kPods || !IsPartOf(name.name, "main")) return;
+        const Object pod = world_.Get("Pod", name.name);
+        if (pod == nullptr) return;
+        // The API server refuses a deletion whose precondition does not hold.
+        const std::string version = k8s::FindString(*pod, "metadata.resourceVersion");
+        if (options.resource_version.value_or(version) == version) OnOperatorDeletesPod(name);
+      });
 }
 
 void FaultModel::OnPodScheduled(const std::string& pod, const std::string& node) {

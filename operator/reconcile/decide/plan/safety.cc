@@ -86,8 +86,9 @@ enum class DataRule {
 enum class PodRule {
   kGraceful,
   kPermit,
-  kPermitOrGraceful,  // A node that serves clients or the quorum needs a permit.
-  kPermitOrShort,     // A serving broker needs a permit, and another node only gets kHungGraceSeconds.
+  // A node that serves clients or the quorum needs a permit. Another node's Pod is deleted only if it is unchanged.
+  kPermitOrGraceful,
+  kPermitOrShort,  // A serving broker needs a permit, and another node only gets kHungGraceSeconds.
   kForced,  // Two processes must never write to one volume, so the machine must be confirmed to be off.
   kGone,    // The Pod no longer exists, and the controller has fenced the broker.
 };
@@ -448,6 +449,9 @@ void GrantWishes(const SafetyInput& input, PlannedSteps* steps) {
     if (is_pod || rule.unobserved != nullptr) stopping.push_back(wish.node);
     if (is_pod && NeedsPermit(rule.pod, node, input.topology)) {
       deletion.permit_ = RestartPermit(wish.node, input.spec);
+    } else if (is_pod && rule.pod == PodRule::kPermitOrGraceful) {
+      // The node may have begun to serve since it was observed, and its Pod has then changed.
+      deletion.options_.resource_version = node.pod.resource_version;
     } else if (is_pod && (rule.pod == PodRule::kPermitOrShort || rule.pod == PodRule::kForced)) {
       deletion.options_.grace_period_s = rule.pod == PodRule::kForced ? 0 : kHungGraceSeconds;
     }

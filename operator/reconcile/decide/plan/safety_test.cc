@@ -63,6 +63,16 @@ TEST_F(SafetyTest, AServingBrokerNeedsAPermitAndKeepsItsGracePeriod) {
   EXPECT_EQ(Granted(Intent::kForceDelete, {3})[0].deletion()->options().grace_period_s, 0);
 }
 
+TEST_F(SafetyTest, APodThatNeedsNoPermitIsDeletedOnlyIfItIsUnchanged) {
+  nodes_.by_id[3].pod.resource_version = "7";
+  const Deletion serving = *Granted(Intent::kRestartUnready, {3})[0].deletion();
+  EXPECT_TRUE(serving.permit() && !serving.options().resource_version);
+  nodes_.by_id[3].serving = false;
+  const Deletion down = *Granted(Intent::kRestartUnready, {3})[0].deletion();
+  EXPECT_FALSE(down.permit());
+  EXPECT_EQ(down.options().resource_version, "7");
+}
+
 TEST_F(SafetyTest, NoRuleReliesOnAReplicaOfAFencedBroker) {
   TakeDown(3);
   TakeDown(4);

@@ -158,6 +158,7 @@ PodState Read(const OwnedObject& pod) {
   state.id = NodeId(NodeOf(pod.meta));
   state.name = pod.meta.name.name;
   state.uid = pod.meta.uid;
+  state.resource_version = pod.meta.resource_version;
   state.ns = pod.meta.name.ns;
   state.settings = pod.meta.Annotation(resources::kPodSettingsAnnotation);
   state.withheld_revision = pod.meta.Annotation(kWithheldAnnotation);

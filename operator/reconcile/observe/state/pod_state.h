@@ -34,7 +34,7 @@ inline bool IsOff(NodeState state) { return state == NodeState::kGone || state =
 struct PodState {
   NodeId id = kNoNode;  // The ID of the broker or dedicated controller, from the Pod's label.
   // `node` is the name of the Kubernetes Node, or "" if the Pod is not scheduled yet.
-  std::string name, uid, node, pod_ip, host_ip;
+  std::string name, uid, resource_version, node, pod_ip, host_ip;
   std::string image;       // The image that the operator requested for the broker container.
   std::string phase;       // Pending, Running, Succeeded, Failed or Unknown.
   bool controller = true;  // True if the Pod has a controller port, so that it can be a voter.
