@@ -450,7 +450,7 @@ void GrantWishes(const SafetyInput& input, PlannedSteps* steps) {
     if (is_pod && NeedsPermit(rule.pod, node, input.topology)) {
       deletion.permit_ = RestartPermit(wish.node, input.spec);
     } else if (is_pod && rule.pod == PodRule::kPermitOrGraceful) {
-      // The node may have begun to serve since it was observed, and its Pod has then changed.
+      // If the node has become ready since it was observed, the API server refuses the deletion.
       deletion.options_.resource_version = node.pod.resource_version;
     } else if (is_pod && (rule.pod == PodRule::kPermitOrShort || rule.pod == PodRule::kForced)) {
       deletion.options_.grace_period_s = rule.pod == PodRule::kForced ? 0 : kHungGraceSeconds;

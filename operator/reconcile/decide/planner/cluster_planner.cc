@@ -313,6 +313,8 @@ RecoveryState ClusterPlanner::PlanRecovery(const ClusterSnapshot& observed) {
                       .formed = membership.quorum.formed,
                       .now_ms = MonotonicMs()};
   for (const resources::Member& member : membership.members) {
+    // A broker that a scale-in has stopped has neither replicas nor a vote, and will not answer again.
+    if (member.removal == resources::Removal::kStopping && membership.IsLeaving(member.id)) continue;
     input.members.insert(member.id);
     const Node& node = membership.nodes[member.id];
     if (!node.claims.empty() && !node.has_failed_disk() && !node.has_terminating_claim() &&
