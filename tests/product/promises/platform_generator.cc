@@ -121,7 +121,8 @@ void DrawDrains(ScenarioEditor editor) {
   // A new broker that a quota refuses uses up the disruption budget, like any other broker that is not ready.
   const bool refused_broker =
       editor.Has("quota") && (editor.Contains("{brokers: ") || editor.Contains("maxBrokers"));
-  const bool may_block = pinned_quorum || refused_broker;
+  // An evicted broker cannot catch up while the user's throttle is lower than the load. The next eviction must then wait.
+  const bool may_block = pinned_quorum || refused_broker || editor.Has("slow-throttle");
   for (auto series = editor.random().Between(1, 2); series > 0; --series) {
     std::string commands;
     const auto first = editor.random().Below(3);
