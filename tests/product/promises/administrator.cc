@@ -119,8 +119,9 @@ std::vector<Object> Administrator::Owned(std::string_view kind) const {
 Status Administrator::FollowAdvice(const api::ClusterStatus& status, Tier tier) {
   const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
   const std::string reason = IsTrue(status, "Degraded") ? degraded->reason : "";
-  if (reason == "AllVolumesLost" && tier == Tier::kSecond) return ReplaceCluster();
   std::string advice = reason.empty() ? "" : degraded->message;
+  if (tier == Tier::kSecond && Mentions(advice, "delete the Cluster and then its claims"))
+    return ReplaceCluster();
   for (const api::PlanStep& step : status.plan) advice += " " + step.blocked_by;
   for (const Object& node : world_.List("Node")) {
     // All machines that can be started again are running by now. A cloud's controller deletes such a Node in any tier.
@@ -139,7 +140,8 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status, Tier tier) 
 }
 
 void Administrator::CorrectMistakes(const api::ClusterStatus& status, std::string_view advice) {
-  if (Mentions(advice, "out of a zone; raise spec.brokers")) {
+  if (Mentions(advice, "out of a zone; raise spec.brokers") ||
+      Mentions(advice, "To start it again, raise spec.brokers")) {
     const Object cluster = world_.Get("Cluster", name_);
     const int64_t brokers = k8s::FindInt(*cluster, "spec.brokers", 1) + 1;
     const std::string limits =

@@ -179,7 +179,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   const api::MaintenanceStatus windows = plan.deferred.windows.value_or(api::MaintenanceStatus{});
   clients_.Observe(cluster, observation.brokers(), now_ms);
   addresses_.Observe(cluster, observation.pods, topology, MonotonicMs());
-  ConcernSteps steps{.quorum_recovery = RecoverySteps(recovery, cluster, membership.nodes),
+  ConcernSteps steps{.quorum_recovery = RecoverySteps(recovery, cluster, membership),
                      .refused_scaling = RefusedScaling(cluster, membership),
                      .refused_controllers = RefusedControllers(cluster, membership),
                      .certificates = AwaitCertificates(observation.certificates)};
@@ -313,8 +313,7 @@ RecoveryState ClusterPlanner::PlanRecovery(const ClusterSnapshot& observed) {
                       .formed = membership.quorum.formed,
                       .now_ms = MonotonicMs()};
   for (const resources::Member& member : membership.members) {
-    // A broker that a scale-in has stopped has neither replicas nor a vote, and will not answer again.
-    if (member.removal == resources::Removal::kStopping && membership.IsLeaving(member.id)) continue;
+    if (IsStoppedByScaleIn(member, membership)) continue;
     input.members.insert(member.id);
     const Node& node = membership.nodes[member.id];
     if (!node.claims.empty() && !node.has_failed_disk() && !node.has_terminating_claim() &&

@@ -48,11 +48,19 @@ PlannedStep RecoveryStatusStep(const RecoveryState& state, const ClusterResource
   return BlockedStep(description, Obstacle::NeedsUser(advice, kReasonQuorumLost));
 }
 
-// Returns the blocked step for a Cluster whose nodes have all lost the metadata. The operator forms a new
+// Returns the advice for a Cluster whose running nodes have all lost the metadata. The operator forms a new
 // quorum only for a new Cluster resource, so the user consents to the loss of the data by deleting this one.
-PlannedStep LostMetadataStep(const ClusterResource& cluster) {
+std::string LostMetadataAdvice(const ClusterResource& cluster, const Membership& membership) {
+  // The deletion of the claims must not be advised before every broker has reported its metadata.
+  for (const resources::Member& member : membership.members) {
+    if (!IsStoppedByScaleIn(member, membership)) continue;
+    return fmt::format(
+        "every running node has an empty metadata volume, but broker {} may still have the metadata. A "
+        "scale-in has stopped that broker. To start it again, raise spec.brokers",
+        member.id);
+  }
   const bool has_backup = cluster.spec.object_storage && cluster.spec.object_storage->backup;
-  const std::string obstacle = fmt::format(
+  return fmt::format(
       "every node has an empty metadata volume, and a Cluster that has served does not start again without "
       "its data. If the old volumes still exist, attach them. Otherwise, {}delete the Cluster and then its "
       "claims, and apply it again {}. See \"All volumes are lost\" in docs/how-to/restore.md",
@@ -62,8 +70,6 @@ PlannedStep LostMetadataStep(const ClusterResource& cluster) {
       has_backup
           ? fmt::format("with spec.restore to restore the backup in {}", cluster.spec.object_storage->url)
           : "to start an empty cluster, because it has no backup");
-  return BlockedStep({"StartCluster", ObjectText(cluster), "no node has the metadata"},
-                     Obstacle::NeedsUser(obstacle, kReasonAllVolumesLost));
 }
 
 // Returns a step that patches only the recovery annotation of a Pod. The ordinary update cannot deliver it,
@@ -112,6 +118,10 @@ int64_t KnownGeneration(const Nodes& nodes, const Topology* topology) {
   return generation;
 }
 
+bool IsStoppedByScaleIn(const resources::Member& member, const Membership& membership) {
+  return member.removal == resources::Removal::kStopping && membership.IsLeaving(member.id);
+}
+
 void LetSurvivorVote(const RecoveryState& state, Membership* membership) {
   if (state.request && !resources::IsDedicated(state.request->survivor)) membership->quorum.dedicated = false;
 }
@@ -128,7 +138,9 @@ void AddRecoveryRequests(const RecoveryState& state, const ClusterResource& clus
                                            Announcement(state.status.generation));
 }
 
-PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cluster, const Nodes& nodes) {
+PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cluster,
+                           const Membership& membership) {
+  const Nodes& nodes = membership.nodes;
   PlannedSteps steps;
   if (state.request) steps = RoleChangeSteps(state.request->survivor, nodes);
   for (const auto& [id, node] : nodes.by_id) {
@@ -137,7 +149,11 @@ PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cl
       steps.push_back(DeliveryStep(node.pod, request));
   }
   if (state.request || state.status.phase == "Proposed") steps.push_back(RecoveryStatusStep(state, cluster));
-  if (state.metadata_lost) steps.push_back(LostMetadataStep(cluster));
+  if (state.metadata_lost) {
+    steps.push_back(
+        BlockedStep({"StartCluster", ObjectText(cluster), "no running node has the metadata"},
+                    Obstacle::NeedsUser(LostMetadataAdvice(cluster, membership), kReasonAllVolumesLost)));
+  }
   return steps;
 }
 

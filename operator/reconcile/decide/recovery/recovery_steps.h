@@ -23,6 +23,10 @@ namespace dohle::reconcile {
 // is not used, because it is lost when the Cluster resource is recreated. `topology` may be null.
 int64_t KnownGeneration(const Nodes& nodes, const Topology* topology);
 
+// Returns true if `member` is a broker that a scale-in has stopped. Such a broker has neither replicas nor a
+// vote, and it reports its metadata only if the user cancels the scale-in.
+bool IsStoppedByScaleIn(const resources::Member& member, const Membership& membership);
+
 // If the survivor is a broker and not a dedicated controller, gives the brokers the controller role. After
 // the recovery, the ordinary switch to dedicated controllers takes that role away again (see membership.h).
 void LetSurvivorVote(const RecoveryState& state, Membership* membership);
@@ -33,6 +37,7 @@ void AddRecoveryRequests(const RecoveryState& state, const ClusterResource& clus
                          std::span<const resources::Member> members, NodeDecisions* decisions);
 
 // Returns the steps that report the recovery and deliver its requests.
-PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cluster, const Nodes& nodes);
+PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cluster,
+                           const Membership& membership);
 
 }  // namespace dohle::reconcile

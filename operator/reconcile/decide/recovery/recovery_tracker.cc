@@ -56,8 +56,8 @@ RecoveryState RecoveryTracker::Propose(const RecoveryInput& input) {
   if (input.reports.empty()) return {};
   if (input.formed && AreAllMembersEmpty(input)) {
     request_.reset();
-    return {.status = {.message = "No node has the metadata, so the quorum cannot be rebuilt. The Cluster's "
-                                  "condition Degraded names the next step."},
+    return {.status = {.message = "No running node has the metadata, so the quorum cannot be rebuilt. The "
+                                  "Cluster's condition Degraded names the next step."},
             .metadata_lost = true};
   }
   const StatusOr<recovery::Proposal> proposal =
