@@ -43,6 +43,7 @@ class KeyOrderChecker {
   // Returns whether `record` may have been stored behind the barrier of a growth that `other` has followed.
   bool MayBeLate(const KeyedRecord& record, const KeyedRecord& other) const;
   bool IsCalm(int64_t from_ms, int64_t until_ms) const;
+  bool FollowsLoss(const KeyedRecord& record) const;
   double Seconds(int64_t ms) const { return static_cast<double>(ms - h_.began_ms) / 1000; }
 
   const History& h_;
@@ -155,6 +156,22 @@ bool KeyOrderChecker::IsCalm(int64_t from_ms, int64_t until_ms) const {
   return !busy && !context_.is_disturbed(from_ms, until_ms);
 }
 
+// Returns true if the partition of `record` has lost records since it last acknowledged one of the same producer.
+bool KeyOrderChecker::FollowsLoss(const KeyedRecord& record) const {
+  const TopicPartition& partition = record.written->partition;
+  int64_t previous_ms = 0;
+  for (const KeyedRecord& other : records_) {
+    const int64_t acknowledged_ms = other.written->times.acknowledged_ms;
+    if (other.send->producer == record.send->producer && other.written->partition == partition &&
+        acknowledged_ms <= record.send->queued_ms)
+      previous_ms = std::max(previous_ms, acknowledged_ms);
+  }
+  return previous_ms > 0 && std::ranges::any_of(h_.destructions, [&](const Destruction& loss) {
+           return loss.at_ms >= previous_ms && loss.at_ms <= record.send->queued_ms &&
+                  loss.first_offsets.contains(partition);
+         });
+}
+
 void KeyOrderChecker::CheckPauses() const {
   // The values are the times at which a producer got its first and its last acknowledgement from a partition.
   std::map<std::pair<std::string_view, int32_t>, int64_t> opened_ms, last_ms;
@@ -186,6 +203,7 @@ void KeyOrderChecker::CheckPauses() const {
     if (until_ms - from_ms <= limit_ms || !IsCalm(send.queued_ms, until_ms) ||
         context_.is_disturbed(calm_from_ms, until_ms))
       continue;
+    if (until_ms - from_ms <= limit_ms + kMaxPauseAfterLossMs && FollowsLoss(record)) continue;
     context_.violate("A key has paused for too long",
                      fmt::format("{} waited from {:.1f}s to {:.1f}s for {}", send.producer,
                                  Seconds(send.queued_ms), Seconds(until_ms), context_.describe(send.id)));

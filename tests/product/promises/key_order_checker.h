@@ -20,6 +20,9 @@ namespace dohle::product::promises {
 // The longest pause of a key that moves. It starts again with each record of a frozen producer that a parent accepts.
 inline constexpr int64_t kMaxMovedKeyPauseMs = 10'000;
 inline constexpr int64_t kMaxOtherKeyPauseMs = 1000;
+// A producer's first record after its partition has lost records may wait this much longer. The new leader waits for
+// five seconds for the missing batches (see FirstBatchTracker), and the producer's backoff adds up to one second.
+inline constexpr int64_t kMaxPauseAfterLossMs = 6000;
 // The longest time for which the list of waiting groups may be wrong. It covers a restart of the operator.
 inline constexpr int64_t kMaxWrongWaitingMs = 40'000;
 
