@@ -301,7 +301,7 @@ std::string_view EmptyPlanText(const Json& cluster) {
   if (phase == "Invalid") return "Unknown, because the spec is invalid";
   if (phase != "Hibernated" && !FigureAt(cluster, "status.offlinePartitions").known())
     return "Unknown, because the operator cannot observe the cluster";
-  if (phase == "Degraded") return "the operator has no step that would help; see the condition Degraded";
+  if (phase == "Degraded") return "no step is planned at the moment; see the condition Degraded";
   return "nothing to do";
 }
 

@@ -324,8 +324,8 @@ class ProblemFinder {
                        : ReadyVotersText(s_, voters);
     Add({.reason = kReasonNoQuorum,
          .message =
-             fmt::format("The metadata quorum has no leader. {} If the data of a majority is permanently "
-                         "lost, run `kubectl dohle recover-quorum {} -n {}`.",
+             fmt::format("The metadata quorum has no leader. {} If a majority has permanently lost its "
+                         "metadata, run `kubectl dohle recover-quorum {} -n {}`.",
                          evidence, s_.cluster->meta.name.name, s_.cluster->meta.name.ns),
          .transient = true,
          .stops_writes = lacks_majority || !s_.in_grace_period});
