@@ -86,6 +86,13 @@ ALL = [
         "last records again after a rebalance.",
     ),
     Expectation(
+        "ordinary_growth",
+        _ANY,
+        {"reordered": 2},
+        "If the producer learns of the new partitions between two records of a key, these records go to "
+        "different partitions, and the consumer can read them in either order. Set `preserveKeyOrder`.",
+    ),
+    Expectation(
         "failover",
         _ANY,
         {"repeated": 100},
