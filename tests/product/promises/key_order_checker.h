@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/replica/partition/first_batch_tracker.h"
 #include "tests/product/promises/history.h"
 
 namespace dohle::product::promises {
@@ -21,8 +22,8 @@ namespace dohle::product::promises {
 inline constexpr int64_t kMaxMovedKeyPauseMs = 10'000;
 inline constexpr int64_t kMaxOtherKeyPauseMs = 1000;
 // A producer's first record after its partition has lost records may wait this much longer. The new leader waits for
-// five seconds for the missing batches (see FirstBatchTracker), and the producer's backoff adds up to one second.
-inline constexpr int64_t kMaxPauseAfterLossMs = 6000;
+// the missing batches, and the producer's backoff adds up to one second.
+inline constexpr int64_t kMaxPauseAfterLossMs = replica::FirstBatchTracker::kMaxWaitMs + 1000;
 // The longest time for which the list of waiting groups may be wrong. It covers a restart of the operator.
 inline constexpr int64_t kMaxWrongWaitingMs = 40'000;
 

@@ -121,8 +121,10 @@ void DrawDrains(ScenarioEditor editor) {
   // A new broker that a quota refuses uses up the disruption budget, like any other broker that is not ready.
   const bool refused_broker =
       editor.Has("quota") && (editor.Contains("{brokers: ") || editor.Contains("maxBrokers"));
-  // An evicted broker cannot catch up while the user's throttle is lower than the load. The next eviction must then wait.
-  const bool may_block = pinned_quorum || refused_broker || editor.Has("slow-throttle");
+  // While replicas move, the throttle applies to every replica that is not in sync. If the user has set it below the
+  // load, an evicted broker cannot catch up, and the next eviction must wait.
+  const bool throttled = editor.Has("slow-throttle") && (editor.Has("move") || editor.Contains("maxBrokers"));
+  const bool may_block = pinned_quorum || refused_broker || throttled;
   for (auto series = editor.random().Between(1, 2); series > 0; --series) {
     std::string commands;
     const auto first = editor.random().Below(3);
