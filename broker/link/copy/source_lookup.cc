@@ -47,6 +47,16 @@ env::Task<Status> ConfirmLeader(const SourceLookup& lookup, const TopicPartition
   co_return OkStatus();
 }
 
+// Returns OK if `leader` still has the topic that the lookup has described. ListOffsets identifies a topic only by its
+// name, so a short log may belong to a new topic with that name.
+env::Task<Status> ConfirmTopic(const SourceLookup& lookup, const std::string& topic, NodeId leader) {
+  std::vector<std::string> names = {topic};
+  DOHLE_CO_ASSIGN_OR_RETURN(const SourceListing listing,
+                            co_await ListSource(*lookup.client, std::move(names), leader));
+  if (listing.topics.at(topic).id == lookup.listing->topics.at(topic).id) co_return OkStatus();
+  co_return absl::UnavailableError("its brokers disagree about the id of the topic");
+}
+
 // Returns the first offset that a leader after `epoch` has written, or kNoOffset if it is unknown (KIP-320).
 env::Task<StatusOr<Offset>> EndOfSourceEpoch(kafka::client::ClusterClient& client, const TopicPartition& name,
                                              SourcePartition leader, int32_t epoch) {
@@ -83,7 +93,10 @@ env::Task<StatusOr<SourceLog>> DescribeSourceLog(const SourceLookup& lookup, con
                             co_await ListSourceOffset(*lookup.client, name, leader, /*timestamp=*/-2));
   DOHLE_CO_ASSIGN_OR_RETURN(source.end,
                             co_await ListSourceOffset(*lookup.client, name, leader, /*timestamp=*/-1));
-  if (source.end < copied_end) DOHLE_CO_RETURN_IF_ERROR(co_await ConfirmLeader(lookup, name, leader));
+  if (source.end < copied_end) {
+    DOHLE_CO_RETURN_IF_ERROR(co_await ConfirmLeader(lookup, name, leader));
+    DOHLE_CO_RETURN_IF_ERROR(co_await ConfirmTopic(lookup, name.topic, leader.leader));
+  }
   if (compared_epoch < 0 || compared_epoch >= leader.leader_epoch) co_return source;
   DOHLE_CO_ASSIGN_OR_RETURN(const Offset later,
                             co_await EndOfSourceEpoch(*lookup.client, name, leader, compared_epoch));

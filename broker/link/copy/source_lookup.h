@@ -26,7 +26,7 @@ SourcePartition LeaderIn(const SourceTopic& topic, const TopicPartition& name);
 
 // Asks `leader` about a log that was copied up to `copied_end`. `compared_epoch` is the source's leader epoch in which
 // both logs were last known to agree, or -1. An end below `copied_end` is returned only if no broker knows a later
-// leader. All errors are temporary.
+// leader, and the topic still has its id. All errors are temporary.
 env::Task<StatusOr<SourceLog>> DescribeSourceLog(const SourceLookup& lookup, const TopicPartition& name,
                                                  SourcePartition leader, Offset copied_end,
                                                  int32_t compared_epoch);
