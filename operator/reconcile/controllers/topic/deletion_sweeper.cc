@@ -9,6 +9,15 @@
 #include "operator/reconcile/controllers/topic/topic_deletion.h"
 
 namespace dohle::reconcile {
+namespace {
+
+bool IsTopicGone(const PendingDeletion& deletion, const TopicSnapshot& snapshot) {
+  if (!snapshot.has_all_topics) return false;
+  const auto topic = snapshot.topics.find(deletion.topic.KafkaName());
+  return topic == snapshot.topics.end() || ToString(topic->second.id) != deletion.topic_id();
+}
+
+}  // namespace
 
 DeletionSweeper::DeletionSweeper(const env::Clock& clock, k8s::Client& api, EventSink& events,
                                  const TopicOwners& owners, std::function<bool()> can_act)
@@ -19,7 +28,8 @@ DeletionSweeper::DeletionSweeper(const env::Clock& clock, k8s::Client& api, Even
       can_act_(std::move(can_act)),
       next_attempt_(clock.Now() + kSweepInterval) {}
 
-env::Task<std::vector<TopicId>> DeletionSweeper::Sweep(KafkaClient* kafka, const TopicInputs* inputs) {
+env::Task<std::vector<TopicId>> DeletionSweeper::Sweep(KafkaClient* kafka, const TopicInputs* inputs,
+                                                       const TopicSnapshot* snapshot) {
   using State = KafkaCluster::State;
   const KafkaCluster& cluster = inputs->cluster;
   ended_.clear();
@@ -31,8 +41,13 @@ env::Task<std::vector<TopicId>> DeletionSweeper::Sweep(KafkaClient* kafka, const
       Leave(*deletion, "its Cluster was deleted.");
     } else if (cluster.state == State::kNotAllowed) {
       Leave(*deletion, "this namespace may not use spec.bootstrapServers.");
-    } else if (clock_.WallTimeMs() >= deletion->delete_after_ms && clock_.Now() >= next_attempt_) {
-      due.push_back(deletion);
+    } else if (clock_.WallTimeMs() >= deletion->delete_after_ms) {
+      if (clock_.Now() >= next_attempt_) due.push_back(deletion);
+    } else if (IsTopicGone(*deletion, *snapshot)) {
+      ended_[deletion->topic_id()] = nullptr;
+      events_.Normal(k8s::kTopics, deletion->topic.meta, "TopicDeleted", "Delete",
+                     fmt::format("Topic {} was deleted outside the operator before its grace period ended.",
+                                 deletion->topic.KafkaName()));
     }
   }
   std::vector<TopicId> deleted;

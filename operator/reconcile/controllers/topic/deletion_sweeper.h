@@ -31,8 +31,10 @@ class DeletionSweeper {
 
   // Handles `inputs->pending`, which must not be empty, and returns the ids of the topics that it has deleted.
   // Failures are reported as events and retried by a later call. `kafka` may be null if the cluster is not
-  // ready. The arguments must outlive the task.
-  env::Task<std::vector<TopicId>> Sweep(KafkaClient* kafka, const TopicInputs* inputs);
+  // ready. If `snapshot` has all topics, the pending deletions of other topics end early. The arguments must outlive
+  // the task.
+  env::Task<std::vector<TopicId>> Sweep(KafkaClient* kafka, const TopicInputs* inputs,
+                                        const TopicSnapshot* snapshot);
 
  private:
   using Deletions = std::vector<PendingDeletionRef>;

@@ -83,7 +83,7 @@ env::Task<absl::Duration> TopicReconciler::RunOnce(TopicInputs inputs) {
   if (!candidates.empty() || reassigner_.may_be_throttled())
     complete = co_await Reconcile(&inputs, full_resync, &candidates, &snapshot);
   if (!inputs.pending.empty() && CanAct()) {
-    const Status swept = co_await YieldToDeletions(&inputs, Sweep(&inputs));
+    const Status swept = co_await YieldToDeletions(&inputs, Sweep(&inputs, &snapshot));
     swept.IgnoreError();  // The sweeper reports its failures itself.
   }
   if (closed_) co_return absl::InfiniteDuration();
@@ -185,8 +185,8 @@ env::Task<void> TopicReconciler::ObserveKubernetes(const TopicInputs* inputs,
         co_await IsTornDown(&api_, k8s::kTopics, candidates->front().resource->meta.name.ns);
 }
 
-env::Task<Status> TopicReconciler::Sweep(const TopicInputs* inputs) {
-  observer_.IgnoreDeleted(co_await sweeper_.Sweep(kafka_.get(), inputs));
+env::Task<Status> TopicReconciler::Sweep(const TopicInputs* inputs, const TopicSnapshot* snapshot) {
+  observer_.IgnoreDeleted(co_await sweeper_.Sweep(kafka_.get(), inputs, snapshot));
   co_return OkStatus();
 }
 

@@ -65,7 +65,7 @@ class TopicReconciler {
                             std::vector<TopicCandidate>* candidates, TopicSnapshot* snapshot);
   env::Task<void> ObserveKubernetes(const TopicInputs* inputs, const std::vector<TopicCandidate>* candidates,
                                     TopicSnapshot* snapshot);
-  env::Task<Status> Sweep(const TopicInputs* inputs);
+  env::Task<Status> Sweep(const TopicInputs* inputs, const TopicSnapshot* snapshot);
   // Runs `task`. If it takes long while a deleted Topic waits for the removal of its finalizer, this method
   // closes the Kafka client, which makes the task's requests fail. Unresponsive brokers therefore do not
   // block `kubectl delete`.
