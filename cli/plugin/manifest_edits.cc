@@ -116,9 +116,63 @@ StatusOr<std::optional<std::string>> WithoutResources(const std::string& path, c
       path, *lines.begin());
 }
 
+// Validates the custom resources in `documents`, and returns the errors that the operator would report.
+Status CheckSpecs(const std::string& file, const std::vector<local::YamlDocument>& documents) {
+  std::string wrong;
+  for (const api::Kind& custom : api::Kinds()) {
+    const local::SchemaValidator validator = local::SchemaValidator::For(custom.resource);
+    for (const local::YamlDocument& document : documents) {
+      const local::Kind* kind =
+          local::FindKind(FindString(*document.value, "apiVersion"), FindString(*document.value, "kind"));
+      if (kind == nullptr || kind->resource != custom.resource) continue;
+      Json object = *document.value;
+      for (const local::AdmissionError& error : validator.Admit(object, nullptr)) {
+        wrong += fmt::format("{}{}:{}: {}: {}", wrong.empty() ? "" : "\n", file, document.LineOf(error.path),
+                             error.path, error.message);
+      }
+    }
+  }
+  return wrong.empty() ? OkStatus() : InvalidArgumentError("{}", wrong);
+}
+
+// Returns the request that deletes `target` with the settings of its document. Fails if a mistake may hide one of them.
+StatusOr<local::DeletionRequest> RequestFor(const ResourceKey& target, const ManifestsByPath& manifests) {
+  local::DeletionRequest request{target.first, target.second, ""};
+  const bool has_settings = !local::DeletionSettingsPatch(*target.first, Json::object()).empty();
+  if (!has_settings) return request;
+  Status unreadable;
+  for (const auto& [path, manifest] : manifests) {
+    unreadable.Update(manifest.Check(StatusCode::kFailedPrecondition, path));
+    for (const local::YamlDocument& document : manifest.documents) {
+      if (KeyOfResource(*document.value) != target) continue;
+      request.settings_patch = local::DeletionSettingsPatch(*target.first, *document.value);
+      const Status valid = CheckSpecs(path, {document});
+      if (valid.ok()) return request;
+      return FailedPreconditionError(
+          "{}\nThis mistake may hide a deletionPolicy. Correct it or remove the document, and repeat this "
+          "command.",
+          Message(valid));
+    }
+  }
+  if (unreadable.ok()) return request;
+  return FailedPreconditionError(
+      "{}\nThat document may describe the {} {} and its deletionPolicy. Correct or remove it, and repeat "
+      "this command.",
+      Message(unreadable), target.first->resource.kind, local::CommandLineName(target.second));
+}
+
 StatusOr<std::string> DeleteResources(env::Env& env, const std::string& directory, const k8s::Json& stored,
                                       const ManifestsByPath& manifests,
                                       const std::set<ResourceKey>& targets) {
+  std::map<ResourceKey, std::string> uids;
+  for (const k8s::Json& object : stored)
+    uids[KeyOfResource(object)] = k8s::FindString(object, "metadata.uid");
+  std::vector<local::DeletionRequest> requests;
+  for (const ResourceKey& target : targets) {
+    DOHLE_ASSIGN_OR_RETURN(local::DeletionRequest request, RequestFor(target, manifests));
+    request.uid = uids[target];
+    requests.push_back(std::move(request));
+  }
   std::map<std::string, std::string> edits;
   for (const auto& [path, manifest] : manifests) {
     DOHLE_ASSIGN_OR_RETURN(std::optional<std::string> rest, WithoutResources(path, manifest, targets));
@@ -131,12 +185,7 @@ StatusOr<std::string> DeleteResources(env::Env& env, const std::string& director
     report += rest.empty() ? fmt::format("Removed {}, which described nothing else.\n", path)
                            : fmt::format("Updated {}.\n", path);
   }
-  std::map<ResourceKey, std::string> uids;
-  for (const k8s::Json& object : stored)
-    uids[KeyOfResource(object)] = k8s::FindString(object, "metadata.uid");
-  std::vector<local::DeletionRequest> requests;
   for (const ResourceKey& target : targets) {
-    requests.push_back({target.first, target.second, uids[target]});
     report += fmt::format("{} {} will be deleted{}.\n", target.first->resource.kind,
                           local::CommandLineName(target.second),
                           stored.is_null() ? " when the operator starts" : "");
@@ -172,25 +221,6 @@ Status CheckNothingIsLost(env::FileSystem& files, const std::string& destination
       "{} describes {}, which {} does not. Give your file another name, or delete those "
       "resources first with `dohle resource delete`.",
       destination, fmt::join(lost, ", "), file);
-}
-
-// Validates the custom resources in `documents`, and returns the errors that the operator would report.
-Status CheckSpecs(const std::string& file, const std::vector<local::YamlDocument>& documents) {
-  std::string wrong;
-  for (const api::Kind& custom : api::Kinds()) {
-    const local::SchemaValidator validator = local::SchemaValidator::For(custom.resource);
-    for (const local::YamlDocument& document : documents) {
-      const local::Kind* kind =
-          local::FindKind(FindString(*document.value, "apiVersion"), FindString(*document.value, "kind"));
-      if (kind == nullptr || kind->resource != custom.resource) continue;
-      Json object = *document.value;
-      for (const local::AdmissionError& error : validator.Admit(object, nullptr)) {
-        wrong += fmt::format("{}{}:{}: {}: {}", wrong.empty() ? "" : "\n", file, document.LineOf(error.path),
-                             error.path, error.message);
-      }
-    }
-  }
-  return wrong.empty() ? OkStatus() : InvalidArgumentError("{}", wrong);
 }
 
 }  // namespace

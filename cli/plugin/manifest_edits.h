@@ -24,7 +24,7 @@ StatusOr<std::string> ApplyLocalManifest(env::FileSystem& files, const std::stri
 // Deletes the resource `name`, which is NAME or NAMESPACE/NAME, and returns the text to print. A NAME alone
 // refers to the namespace "default". `stored` is the array of the running operator's objects, or JSON null if
 // no operator runs. Fails with kNotFound if the resource is unknown, and with kFailedPrecondition if the
-// resource's document cannot be removed from its file. In these cases nothing has changed.
+// resource's document has a mistake or cannot be removed from its file. In these cases nothing has changed.
 StatusOr<std::string> DeleteLocalResource(env::Env& env, const std::string& directory,
                                           const k8s::Json& stored, const local::Kind& kind,
                                           const std::string& name);
@@ -36,7 +36,7 @@ Status CheckLocalResourceExists(env::FileSystem& files, const std::string& direc
 // Deletes all resources that the manifest `file` describes, like `kubectl delete -f`. The file may be inside
 // or outside `directory`. Unlike DeleteLocalResource(), it does not check that the resources exist. Fails
 // with kInvalidArgument if the file has an error, with kNotFound if the file is missing or describes no
-// resource, and with kFailedPrecondition if a document cannot be removed from its file.
+// resource, and with kFailedPrecondition if a document has a mistake or cannot be removed from its file.
 StatusOr<std::string> DeleteLocalManifest(env::Env& env, const std::string& directory,
                                           const k8s::Json& stored, const std::string& file);
 

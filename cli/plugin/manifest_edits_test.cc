@@ -120,8 +120,8 @@ TEST_F(FileCommandsTest, DeleteDistinguishesNamespaces) {
 
 TEST_F(FileCommandsTest, DeleteDoesNotCutAListApart) {
   const std::string list =
-      "apiVersion: dohle.dev/v1alpha1\nkind: TopicList\nitems:\n- metadata: {name: a}\n- metadata: {name: "
-      "b}\n";
+      "apiVersion: dohle.dev/v1alpha1\nkind: TopicList\nitems:\n- {metadata: {name: a}, spec: {cluster: c}}\n"
+      "- {metadata: {name: b}, spec: {cluster: c}}\n";
   Write("/d/topics.yaml", list);
   EXPECT_THAT(Delete("a"), HasSubstr("REFUSED /d/topics.yaml:4: The resource cannot be removed"));
   EXPECT_EQ(There(), list);
@@ -129,6 +129,34 @@ TEST_F(FileCommandsTest, DeleteDoesNotCutAListApart) {
   EXPECT_THAT(Outcome(DeleteLocalManifest(node_.env(), "/d", k8s::Json(), "/d/topics.yaml")),
               HasSubstr("Removed /d/topics.yaml"));
   EXPECT_EQ(Requested(), "default/a= default/b= ");
+}
+
+TEST_F(FileCommandsTest, DeleteHandsOverTheDeletionSettingsOfTheDocument) {
+  Write("/d/topics.yaml",
+        "apiVersion: dohle.dev/v1alpha1\nkind: Topic\nmetadata: {name: a}\nspec: {cluster: c, "
+        "deletionPolicy: Retain}\n");
+  EXPECT_THAT(Delete("a"), HasSubstr("will be deleted"));
+  const std::vector<local::DeletionRequest> requests = local::TakeDeletionRequests(node_.env(), "/d");
+  ASSERT_EQ(requests.size(), 1);
+  EXPECT_EQ(requests[0].settings_patch,
+            R"({"spec":{"deletionGracePeriodSeconds":null,"deletionPolicy":"Retain"}})");
+}
+
+TEST_F(FileCommandsTest, DeleteRefusesIfAMistakeMayHideThePolicy) {
+  const k8s::Json stored = k8s::ReadJson(R"([{"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic",
+      "metadata": {"name": "a", "namespace": "default", "uid": "u"}}])");
+  for (const char* line :
+       {"  deletionPolcy: Retain\n", "  deletionPolicy: Retian\n", "   deletionPolicy: Retain\n"}) {
+    const std::string text =
+        std::string(
+            "apiVersion: dohle.dev/v1alpha1\nkind: Topic\nmetadata: {name: a}\nspec:\n  cluster: c\n") +
+        line;
+    Write("/d/topics.yaml", text);
+    EXPECT_THAT(Outcome(DeleteLocalResource(node_.env(), "/d", stored, *local::FindKind(k8s::kTopics), "a")),
+                HasSubstr("REFUSED /d/topics.yaml:6: "));
+    EXPECT_EQ(There(), text);
+    EXPECT_EQ(Requested(), "");
+  }
 }
 
 TEST_F(FileCommandsTest, DeleteFindsAResourceWithoutAManifest) {

@@ -19,12 +19,29 @@ std::string DeletionDirectory(const std::string& manifest_directory) {
 
 }  // namespace
 
+std::string DeletionSettingsPatch(const Kind& kind, const Json& document) {
+  // A null removes the field, as applying a document without it would.
+  const auto value = [&](std::string_view path) {
+    const Json* found = k8s::Find(document, path);
+    return found == nullptr ? Json() : *found;
+  };
+  Json patch;
+  if (kind.resource == k8s::kClusters) {
+    patch["spec"]["storage"]["deletionPolicy"] = value("spec.storage.deletionPolicy");
+  } else if (kind.resource == k8s::kTopics) {
+    patch["spec"]["deletionPolicy"] = value("spec.deletionPolicy");
+    patch["spec"]["deletionGracePeriodSeconds"] = value("spec.deletionGracePeriodSeconds");
+  }
+  return patch.is_null() ? "" : k8s::WriteJson(patch);
+}
+
 Status StoreDeletionRequests(env::Env& env, const std::string& manifest_directory,
                              const std::vector<DeletionRequest>& requests) {
   Json objects = Json::array();
   for (const DeletionRequest& request : requests) {
     Json object = k8s::NewObject(request.kind->resource, request.name);
     object["metadata"]["uid"] = request.uid;
+    object["settingsPatch"] = request.settings_patch;
     objects.push_back(std::move(object));
   }
   const std::string directory = DeletionDirectory(manifest_directory);
@@ -48,7 +65,8 @@ std::vector<DeletionRequest> TakeDeletionRequests(env::Env& env, const std::stri
     for (const Json& object : *objects) {
       const Kind* kind = FindKind(k8s::FindString(object, "apiVersion"), k8s::FindString(object, "kind"));
       if (kind == nullptr) continue;
-      requests.push_back({kind, k8s::NameOf(object), UidOf(object)});
+      requests.push_back(
+          {kind, k8s::NameOf(object), UidOf(object), k8s::FindString(object, "settingsPatch")});
     }
   }
   return requests;

@@ -9,6 +9,7 @@
 
 #include "lib/base/status.h"
 #include "lib/env/env.h"
+#include "operator/k8s/json.h"
 #include "operator/k8s/resource.h"
 #include "operator/local/kinds.h"
 
@@ -18,7 +19,14 @@ struct DeletionRequest {
   const Kind* kind = nullptr;
   k8s::ObjectName name;
   std::string uid;  // If it is not empty, only the object with this uid is deleted.
+  // The result of DeletionSettingsPatch() for the document that the command has removed, or empty.
+  std::string settings_patch = {};
 };
+
+// Returns a JSON merge patch with the fields of `document` that decide what a deletion does to the data, or an empty
+// string if `kind` has none. The operator may never have seen the last edit of a document, so it applies this patch
+// before it deletes the resource.
+std::string DeletionSettingsPatch(const Kind& kind, const k8s::Json& document);
 
 // Stores `requests` durably and atomically. The errors are those of the file system.
 Status StoreDeletionRequests(env::Env& env, const std::string& manifest_directory,

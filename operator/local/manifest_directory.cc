@@ -249,7 +249,15 @@ env::Task<void> ManifestDirectory::DeleteRequested(std::vector<DeletionRequest> 
     }
     k8s::DeleteOptions options;
     if (!request.uid.empty()) options.uid = request.uid;
-    const Status deleted = co_await client_.Delete(request.kind->resource, request.name, options);
+    Status deleted;
+    if (!request.settings_patch.empty()) {
+      Json patch = k8s::ReadJson(request.settings_patch);
+      if (patch.is_object() && options.uid) patch["metadata"]["uid"] = request.uid;
+      const StatusOr<Json> patched = co_await client_.MergePatch(request.kind->resource, request.name,
+                                                                 std::move(patch), k8s::Subresource::kNone);
+      deleted = patched.status();
+    }
+    if (deleted.ok()) deleted = co_await client_.Delete(request.kind->resource, request.name, options);
     if (deleted.ok()) {
       log::Info("manifests", "Deleted {} as requested.", what);
     } else if (!absl::IsNotFound(deleted)) {

@@ -81,6 +81,17 @@ def test_applying_the_topic_again_cancels_the_deletion(world):
     world.await_partitions(name, 0)
 
 
+def test_policy_that_the_operator_has_not_seen_applies(world):
+    _fill(world, topic("saved", deletionGracePeriodSeconds=0))
+    world.stop()
+    world.write("saved.yaml", topic("saved", deletionGracePeriodSeconds=0, deletionPolicy="Retain"))
+    world.delete("saved.yaml")
+    world.start_again()
+    world.gone("Topic", "saved", LONG)
+    _await_pending(world, "saved", False)
+    world.await_records("saved", RECORDS)
+
+
 def test_operator_that_starts_after_the_deadline(world):
     """It deletes the expired topics, but neither one whose Topic has returned nor a newer one."""
     grace = {"deletionGracePeriodSeconds": 30}
