@@ -26,6 +26,8 @@ public final class WordCountAndJoin {
     properties.put("state.dir", args[1]);
     properties.put("application.id", "word-count-and-join");
     properties.put("processing.guarantee", "exactly_once_v2");
+    // The default of ten seconds can expire on an overloaded machine, which can make the instance exit.
+    properties.put("transaction.timeout.ms", 30_000);
     properties.put("default.key.serde", Serdes.StringSerde.class);
     properties.put("default.value.serde", Serdes.StringSerde.class);
     // Without a cache, every increment is written, so the test can check the whole sequence of counts.
