@@ -31,7 +31,7 @@ std::string AttentionMessage(const std::vector<api::Condition>& conditions) {
   const api::Condition* degraded = api::FindCondition(conditions, "Degraded");
   if (degraded != nullptr && degraded->status == "True") return degraded->message;
   const api::Condition* ready = api::FindCondition(conditions, "Ready");
-  if (ready != nullptr && ready->status != "True") return ready->message;
+  if (ready != nullptr && (ready->status != "True" || ready->reason == "SettingKept")) return ready->message;
   for (const char* type : {"Progressing", "DiffersFromSpec"}) {
     const api::Condition* condition = api::FindCondition(conditions, type);
     // Single steps finish too quickly to be read, so only longer operations are shown.
@@ -210,7 +210,7 @@ std::vector<std::string> ChangedLines::Update(const TableInput& input) {
   }
   std::vector<std::string> gone;
   for (const auto& [what, old] : before) {
-    if (old.is_resource) gone.push_back(what + " was deleted");
+    if (old.is_resource) gone.push_back(what + " is no longer managed, because its resource was deleted");
   }
   std::sort(gone.begin(), gone.end());
   lines.insert(lines.end(), gone.begin(), gone.end());

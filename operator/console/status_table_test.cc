@@ -171,7 +171,8 @@ TEST(ChangedLines, ReportsEachChangeOnce) {
   EXPECT_THAT(changed.Update(input), IsEmpty());
   input.topics.clear();
   input.errors.clear();
-  EXPECT_THAT(changed.Update(input), ElementsAre("Topic orders was deleted"));
+  EXPECT_THAT(changed.Update(input),
+              ElementsAre("Topic orders is no longer managed, because its resource was deleted"));
   EXPECT_THAT(changed.Update(input), IsEmpty());
 }
 

@@ -54,7 +54,9 @@ Status ReadPairs(const Json& object, std::string_view key, StringPairs* out) {
   if (field == nullptr) return OkStatus();
   if (!field->is_object()) return WrongType(key, "an object");
   for (const auto& item : field->items()) {
-    if (!item.value().is_string()) return WrongType(key, "an object of strings");
+    if (!item.value().is_string())
+      return InvalidArgumentError("metadata.{}: the value of {} is not a string. Put it in quotes", key,
+                                  item.key());
     out->emplace_back(item.key(), item.value().get_ref<const std::string&>());
   }
   std::sort(out->begin(), out->end());

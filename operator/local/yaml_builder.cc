@@ -231,7 +231,9 @@ std::optional<YamlError> BuildYamlDocument(std::string_view text, int first_line
     if (parser.HandleNextDocument(builder)) parser.HandleNextDocument(builder);
   } catch (const YAML::Exception& e) {
     if (!builder.error())
-      return YamlError{first_line + std::max(e.mark.line, 0), "", "invalid YAML: " + e.msg};
+      return YamlError{
+          first_line + std::max(e.mark.line, 0), "",
+          "invalid YAML: " + e.msg + ". Check the indentation, quotes and brackets up to this line"};
   }
   if (builder.error()) return builder.error();
   document->value = std::make_shared<const Json>(builder.TakeRoot());

@@ -190,7 +190,7 @@ StatusOr<std::unique_ptr<FileLock>> PosixFileSystem::Lock(const std::string& pat
   const std::lock_guard<std::mutex> guard(table.mutex);
   const auto held = [&] {
     return FailedPreconditionError(
-        "{} is locked by another broker; stop that broker, or configure another directory", path);
+        "{} is locked by another process; stop that process, or configure another directory", path);
   };
   if (const auto identity = IdentityOf(path); identity && table.held.contains(*identity)) return held();
   UniqueFd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode));
