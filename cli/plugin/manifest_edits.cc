@@ -135,44 +135,39 @@ Status CheckSpecs(const std::string& file, const std::vector<local::YamlDocument
   return wrong.empty() ? OkStatus() : InvalidArgumentError("{}", wrong);
 }
 
-// Returns the request that deletes `target` with the settings of its document. Fails if a mistake may hide one of them.
-StatusOr<local::DeletionRequest> RequestFor(const ResourceKey& target, const ManifestsByPath& manifests) {
-  local::DeletionRequest request{target.first, target.second, ""};
-  const bool has_settings = !local::DeletionSettingsPatch(*target.first, Json::object()).empty();
-  if (!has_settings) return request;
-  Status unreadable;
+// Returns the DeletionSettingsPatch() of each of `targets` that has one. Fails if a mistake may hide such a setting.
+StatusOr<std::map<ResourceKey, std::string>> DeletionSettings(const ManifestsByPath& manifests,
+                                                              const std::set<ResourceKey>& targets) {
+  std::map<ResourceKey, std::string> patches;
+  Status mistake, unreadable;
   for (const auto& [path, manifest] : manifests) {
-    unreadable.Update(manifest.Check(StatusCode::kFailedPrecondition, path));
+    std::vector<local::YamlDocument> deciding;
     for (const local::YamlDocument& document : manifest.documents) {
-      if (KeyOfResource(*document.value) != target) continue;
-      request.settings_patch = local::DeletionSettingsPatch(*target.first, *document.value);
-      const Status valid = CheckSpecs(path, {document});
-      if (valid.ok()) return request;
-      return FailedPreconditionError(
-          "{}\nThis mistake may hide a deletionPolicy. Correct it or remove the document, and repeat this "
-          "command.",
-          Message(valid));
+      const ResourceKey key = KeyOfResource(*document.value);
+      if (!targets.contains(key)) continue;
+      std::string patch = local::DeletionSettingsPatch(*key.first, *document.value);
+      // The operator applies only the first of several documents for one resource.
+      if (!patch.empty() && patches.emplace(key, std::move(patch)).second) deciding.push_back(document);
     }
+    if (!deciding.empty()) mistake.Update(CheckSpecs(path, deciding));
+    unreadable.Update(manifest.Check(StatusCode::kFailedPrecondition, path));
   }
-  if (unreadable.ok()) return request;
+  for (const ResourceKey& target : targets) {
+    const bool has_settings = !local::DeletionSettingsPatch(*target.first, Json::object()).empty();
+    if (has_settings && !patches.contains(target)) mistake.Update(unreadable);
+  }
+  if (mistake.ok()) return patches;
   return FailedPreconditionError(
-      "{}\nThat document may describe the {} {} and its deletionPolicy. Correct or remove it, and repeat "
-      "this command.",
-      Message(unreadable), target.first->resource.kind, local::CommandLineName(target.second));
+      "{}\nNothing was deleted, because this mistake may hide a deletionPolicy. Correct or remove the "
+      "document, "
+      "and repeat this command.",
+      Message(mistake));
 }
 
 StatusOr<std::string> DeleteResources(env::Env& env, const std::string& directory, const k8s::Json& stored,
                                       const ManifestsByPath& manifests,
                                       const std::set<ResourceKey>& targets) {
-  std::map<ResourceKey, std::string> uids;
-  for (const k8s::Json& object : stored)
-    uids[KeyOfResource(object)] = k8s::FindString(object, "metadata.uid");
-  std::vector<local::DeletionRequest> requests;
-  for (const ResourceKey& target : targets) {
-    DOHLE_ASSIGN_OR_RETURN(local::DeletionRequest request, RequestFor(target, manifests));
-    request.uid = uids[target];
-    requests.push_back(std::move(request));
-  }
+  DOHLE_ASSIGN_OR_RETURN(auto settings, DeletionSettings(manifests, targets));
   std::map<std::string, std::string> edits;
   for (const auto& [path, manifest] : manifests) {
     DOHLE_ASSIGN_OR_RETURN(std::optional<std::string> rest, WithoutResources(path, manifest, targets));
@@ -185,7 +180,12 @@ StatusOr<std::string> DeleteResources(env::Env& env, const std::string& director
     report += rest.empty() ? fmt::format("Removed {}, which described nothing else.\n", path)
                            : fmt::format("Updated {}.\n", path);
   }
+  std::map<ResourceKey, std::string> uids;
+  for (const k8s::Json& object : stored)
+    uids[KeyOfResource(object)] = k8s::FindString(object, "metadata.uid");
+  std::vector<local::DeletionRequest> requests;
   for (const ResourceKey& target : targets) {
+    requests.push_back({target.first, target.second, uids[target], settings[target]});
     report += fmt::format("{} {} will be deleted{}.\n", target.first->resource.kind,
                           local::CommandLineName(target.second),
                           stored.is_null() ? " when the operator starts" : "");
