@@ -25,4 +25,7 @@ def test_topic_invalid_edits_are_refused(world):
         world.write("firm.yaml", topic("firm", **{"partitions": 3, "topicName": "Firm_Name", **spec}))
         world.wait_for_log(rf"firm\.yaml:\d+: .*{words}", since=since)
     equal(3, world.partitions("Firm_Name"), "the number of partitions after the rejected edits")
+    # The deletion would follow a policy that the rejected document may no longer state.
+    world.command("resource", "delete", world.directory / "firm.yaml", ok=False)
+    world.write("firm.yaml", topic("firm", partitions=3, topicName="Firm_Name"))
     world.delete("firm.yaml")
