@@ -50,6 +50,7 @@ void OperatorProcess::StartIfWanted() {
   options.lease = k8s::ObjectName{options.own_ns, "dohle-operator"};
   options.http = {"0.0.0.0", kOperatorPort};
   options.resources = options_;
+  options.bootstrap_servers_namespaces = {"default"};
   env::Env& own = surroundings_.network.NewEnv(node_);
   operator_ = std::make_unique<Operator>(own, client_, std::move(options));
   env::Spawn(*own.executors.front(), StartOperator(operator_.get()));

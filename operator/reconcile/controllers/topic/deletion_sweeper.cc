@@ -11,10 +11,17 @@
 namespace dohle::reconcile {
 namespace {
 
-bool IsTopicGone(const PendingDeletion& deletion, const TopicSnapshot& snapshot) {
+// A list also omits the topics that the operator may not describe, so this is no proof that a topic is gone.
+bool IsUnlisted(const PendingDeletion& deletion, const TopicSnapshot& snapshot) {
   if (!snapshot.has_all_topics) return false;
   const auto topic = snapshot.topics.find(deletion.topic.KafkaName());
   return topic == snapshot.topics.end() || ToString(topic->second.id) != deletion.topic_id();
+}
+
+std::vector<std::string> TopicNames(const std::vector<PendingDeletionRef>& deletions) {
+  std::vector<std::string> names;
+  for (const PendingDeletionRef& deletion : deletions) names.push_back(deletion->topic.KafkaName());
+  return names;
 }
 
 }  // namespace
@@ -33,7 +40,7 @@ env::Task<std::vector<TopicId>> DeletionSweeper::Sweep(KafkaClient* kafka, const
   using State = KafkaCluster::State;
   const KafkaCluster& cluster = inputs->cluster;
   ended_.clear();
-  Deletions due;
+  Deletions due, unlisted;
   for (const PendingDeletionRef& deletion : inputs->pending) {
     if (owners_.HasNewOwner(deletion->topic)) {
       ended_[deletion->topic_id()] = nullptr;
@@ -43,13 +50,11 @@ env::Task<std::vector<TopicId>> DeletionSweeper::Sweep(KafkaClient* kafka, const
       Leave(*deletion, "this namespace may not use spec.bootstrapServers.");
     } else if (clock_.WallTimeMs() >= deletion->delete_after_ms) {
       if (clock_.Now() >= next_attempt_) due.push_back(deletion);
-    } else if (IsTopicGone(*deletion, *snapshot)) {
-      ended_[deletion->topic_id()] = nullptr;
-      events_.Normal(k8s::kTopics, deletion->topic.meta, "TopicDeleted", "Delete",
-                     fmt::format("Topic {} was deleted outside the operator before its grace period ended.",
-                                 deletion->topic.KafkaName()));
+    } else if (IsUnlisted(*deletion, *snapshot)) {
+      unlisted.push_back(deletion);
     }
   }
+  if (!unlisted.empty() && kafka != nullptr) co_await EndIfGone(kafka, std::move(unlisted));
   std::vector<TopicId> deleted;
   if (!due.empty()) {
     Status ready = co_await Confirm(inputs, &due);
@@ -69,6 +74,21 @@ env::Task<std::vector<TopicId>> DeletionSweeper::Sweep(KafkaClient* kafka, const
   if (!written.ok())
     log::Warning("operator", "Cannot end pending deletions: {}. Retrying.", Message(written));
   co_return deleted;
+}
+
+env::Task<void> DeletionSweeper::EndIfGone(KafkaClient* kafka, Deletions unlisted) {
+  const auto described = co_await kafka->admin.DescribeTopics(TopicNames(unlisted));
+  for (size_t i = 0; i < unlisted.size(); ++i) {
+    const PendingDeletion& deletion = *unlisted[i];
+    const auto& topic = described[i];
+    const bool gone =
+        topic.ok() ? ToString(topic->id) != deletion.topic_id() : absl::IsNotFound(topic.status());
+    if (!gone) continue;
+    ended_[deletion.topic_id()] = nullptr;
+    events_.Normal(k8s::kTopics, deletion.topic.meta, "TopicDeleted", "Delete",
+                   fmt::format("Topic {} was deleted outside the operator before its grace period ended.",
+                               deletion.topic.KafkaName()));
+  }
 }
 
 env::Task<Status> DeletionSweeper::Confirm(const TopicInputs* inputs, Deletions* due) {
@@ -131,25 +151,20 @@ env::Task<Status> DeletionSweeper::Confirm(const TopicInputs* inputs, Deletions*
 env::Task<std::vector<TopicId>> DeletionSweeper::Delete(KafkaClient* kafka, Deletions due) {
   std::vector<TopicId> ids, deleted;
   if (due.empty()) co_return deleted;
-  const auto listed = co_await kafka->admin.ListTopics();
-  if (!listed.ok()) {
-    for (const PendingDeletionRef& deletion : due) Postpone(*deletion, Message(listed.status()));
-    co_return deleted;
-  }
-  StringMap<TopicId> existing;
-  for (const auto& topic : *listed) {
-    if (!topic.internal) existing.emplace(topic.name, topic.id);
-  }
+  const auto described = co_await kafka->admin.DescribeTopics(TopicNames(due));
   Deletions deleting;
-  for (const PendingDeletionRef& deletion : due) {
-    const auto topic = existing.find(deletion->topic.KafkaName());
-    if (topic == existing.end()) {
-      ended_[deletion->topic_id()] = nullptr;
-    } else if (ToString(topic->second) != deletion->topic_id()) {
-      Leave(*deletion, "it is not the topic that this Topic managed.");
-    } else if (!owners_.MayHaveNewOwner(*deletion)) {  // A Topic may have arrived while Kafka was slow.
-      ids.push_back(topic->second);
-      deleting.push_back(deletion);
+  for (size_t i = 0; i < due.size(); ++i) {
+    const PendingDeletion& deletion = *due[i];
+    const auto& topic = described[i];
+    if (absl::IsNotFound(topic.status())) {
+      ended_[deletion.topic_id()] = nullptr;
+    } else if (!topic.ok()) {
+      Postpone(deletion, Message(topic.status()));
+    } else if (topic->internal || ToString(topic->id) != deletion.topic_id()) {
+      Leave(deletion, "it is not the topic that this Topic managed.");
+    } else if (!owners_.MayHaveNewOwner(deletion)) {  // A Topic may have arrived while Kafka was slow.
+      ids.push_back(topic->id);
+      deleting.push_back(due[i]);
     }
   }
   if (ids.empty() || !can_act_()) co_return deleted;

@@ -31,14 +31,16 @@ class DeletionSweeper {
 
   // Handles `inputs->pending`, which must not be empty, and returns the ids of the topics that it has deleted.
   // Failures are reported as events and retried by a later call. `kafka` may be null if the cluster is not
-  // ready. If `snapshot` has all topics, the pending deletions of other topics end early. The arguments must outlive
-  // the task.
+  // ready. If `snapshot` has all topics, the pending deletions of topics that no longer exist end early. The
+  // arguments must outlive the task.
   env::Task<std::vector<TopicId>> Sweep(KafkaClient* kafka, const TopicInputs* inputs,
                                         const TopicSnapshot* snapshot);
 
  private:
   using Deletions = std::vector<PendingDeletionRef>;
 
+  // Ends each deletion whose topic, according to a broker, does not exist or has been recreated.
+  env::Task<void> EndIfGone(KafkaClient* kafka, Deletions unlisted);
   // Reads the Topics and the stored records again, without a cache. Removes each deletion from `due` that has
   // been cancelled or changed, or whose topic another Topic may refer to.
   env::Task<Status> Confirm(const TopicInputs* inputs, Deletions* due);
