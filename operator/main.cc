@@ -293,6 +293,12 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command, std::stri
   env::Env& env = posix.env();
   LocalMode::Options options;
   options.directory = env::AbsolutePath(*command.local_directory);
+  // Creating the directory would turn a misspelt name into an empty installation.
+  if (!env.file_system.Exists(options.directory)) {
+    return Fail(InvalidArgumentError(
+        "the directory {} does not exist. Correct the value of --local, or create the directory",
+        options.directory));
+  }
   options.data_directory = DataDirectory(command, options.directory);
   options.program_directory = env::ParentPath(env::OwnProgramPath());
   options.tool = ShellWord(ToolPath(env.file_system, own_name, options.program_directory));

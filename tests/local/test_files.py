@@ -228,6 +228,13 @@ def test_second_operator_is_refused(world):
     contains(out + err, "another operator is already running", "the output of the second operator")
 
 
+def test_misspelt_directory_is_not_created(tmp_path):
+    code, _, err = run([executable(), "--local", tmp_path / "mainfests", "--metrics-port", "0"], check=False)
+    equal(2, code, "the exit code")
+    contains(err, "mainfests does not exist", "the error")
+    equal([], list(tmp_path.iterdir()), "the new files")
+
+
 def test_stopped_operator_is_reported_by_get(world):
     world.stop()
     contains(
