@@ -142,6 +142,18 @@ TEST_F(FileCommandsTest, DeleteHandsOverTheDeletionSettingsOfTheDocument) {
             R"({"spec":{"deletionGracePeriodSeconds":null,"deletionPolicy":"Retain"}})");
 }
 
+TEST_F(FileCommandsTest, DeleteHandsOverTheDeletionPolicyOfACluster) {
+  Write("/d/cluster.yaml",
+        "apiVersion: dohle.dev/v1alpha1\nkind: Cluster\nmetadata: {name: c}\n"
+        "spec: {storage: {deletionPolicy: Retain}}\n");
+  EXPECT_THAT(
+      Outcome(DeleteLocalResource(node_.env(), "/d", k8s::Json(), *local::FindKind(k8s::kClusters), "c")),
+      HasSubstr("will be deleted"));
+  const std::vector<local::DeletionRequest> requests = local::TakeDeletionRequests(node_.env(), "/d");
+  ASSERT_EQ(requests.size(), 1);
+  EXPECT_EQ(requests[0].settings_patch, R"({"spec":{"storage":{"deletionPolicy":"Retain"}}})");
+}
+
 TEST_F(FileCommandsTest, DeleteRefusesIfAMistakeMayHideThePolicy) {
   const k8s::Json stored = k8s::ReadJson(R"([{"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic",
       "metadata": {"name": "a", "namespace": "default", "uid": "u"}}])");

@@ -92,6 +92,17 @@ TEST(StatusTable, CountsBrokersWithoutPods) {
   EXPECT_THAT(StatusTable(input, 80, 24), HasSubstr(" 1/3 "));
 }
 
+TEST(StatusTable, ShowsThatAReadyTopicKeepsASetting) {
+  TableInput input;
+  api::TopicStatus kept = Topic(0);
+  kept.conditions = {Condition("Ready", "True", "The retention stays.")};
+  Set(input, "orders", kept);
+  EXPECT_THAT(StatusTable(input, 80, 24), Not(HasSubstr("The retention stays.")));
+  kept.conditions[0].reason = "SettingKept";
+  Set(input, "orders", kept);
+  EXPECT_THAT(StatusTable(input, 80, 24), HasSubstr("The retention stays."));
+}
+
 TEST(StatusTable, ShowsProblems) {
   TableInput input;
   input.clusters[{"default", "quickstart"}] = Cluster();
