@@ -130,7 +130,9 @@ Status SegmentRepair::CopyLocalBatches(uint64_t max_bytes) {
   } else {
     DOHLE_ASSIGN_OR_RETURN(const uint64_t behind, SkipDamagedBatch());
     DOHLE_ASSIGN_OR_RETURN(hole_, FindEndOfHole(behind, next_offset_ + 1));
-    hole_->has_intact_records = damage->kind == Damage::Kind::kWrongEpoch;
+    // No replica serves a batch below the log start offset, so the repair must not wait for a copy of it.
+    hole_->has_intact_records =
+        damage->kind == Damage::Kind::kWrongEpoch && damage->end_offset > view_.rules.local_start_offset;
   }
   return OkStatus();
 }

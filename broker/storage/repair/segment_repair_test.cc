@@ -347,6 +347,16 @@ TEST_F(SegmentRepairTest, ADamagedEpochOfTheFirstBatchIsFoundAfterTheEpochsWereR
   EXPECT_EQ(log_->epochs().EpochFor(Offset(0)), LeaderEpoch(0));
 }
 
+TEST_F(SegmentRepairTest, ADeletedBatchWithADamagedEpochNeedsNoCopy) {
+  constexpr size_t kSecondByteOfEpoch = 13;
+  RemoveBatch("/log", 0, 3);
+  RemoveBatch("/peer", 0, 3);
+  ASSERT_TRUE(disk_.Corrupt(Path(0), 2 * batch_bytes_ + kSecondByteOfEpoch, 0xff));
+  for (Log* log : {log_.get(), peer_.get()}) ASSERT_TRUE(log->AdvanceLogStartOffset(Offset(6)).ok());
+  EXPECT_EQ(RepairCompacted(6).size(), 2 * batch_bytes_);
+  EXPECT_EQ(ReadAll(*log_), ReadAll(*peer_));
+}
+
 TEST_F(SegmentRepairTest, AMissingEpochCheckpointIsRebuilt) {
   ASSERT_TRUE(file_system_.Remove("/log/leader-epoch-checkpoint").ok());
   Restart();
