@@ -93,7 +93,8 @@ class StreamsGroupTest : public testing::Test {
     thread.reported.reset();
     if (with_faults && Below(10) == 0) return;  // The response is lost.
     const auto error = static_cast<ErrorCode>(response.error_code);
-    if (error == ErrorCode::kCoordinatorNotAvailable) return;
+    // After these errors, the Java client finds its coordinator again and sends all fields.
+    if (error == ErrorCode::kCoordinatorNotAvailable || error == ErrorCode::kNotCoordinator) return;
     if (error == ErrorCode::kFencedMemberEpoch) {
       thread = {.process = thread.process, .instance_id = thread.instance_id};
       return;
