@@ -130,7 +130,7 @@ Status SegmentRepair::CopyLocalBatches(uint64_t max_bytes) {
   } else {
     DOHLE_ASSIGN_OR_RETURN(const uint64_t behind, SkipDamagedBatch());
     DOHLE_ASSIGN_OR_RETURN(hole_, FindEndOfHole(behind, next_offset_ + 1));
-    // No replica serves a batch below the log start offset, so the repair must not wait for a copy of it.
+    // The repair requests no batch below the local start offset, so it must not wait for a copy of one.
     hole_->has_intact_records =
         damage->kind == Damage::Kind::kWrongEpoch && damage->end_offset > view_.rules.local_start_offset;
   }

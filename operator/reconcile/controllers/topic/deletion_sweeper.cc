@@ -11,7 +11,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// A list also omits the topics that the operator may not describe, so this is no proof that a topic is gone.
+// Returns true if the broker's list of all topics lacks the topic of `deletion`. The topic may still exist,
+// because a broker omits the topics that the operator has no permission to describe.
 bool IsUnlisted(const PendingDeletion& deletion, const TopicSnapshot& snapshot) {
   if (!snapshot.has_all_topics) return false;
   const auto topic = snapshot.topics.find(deletion.topic.KafkaName());
