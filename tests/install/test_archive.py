@@ -75,7 +75,9 @@ def test_man_page_has_every_word_of_the_help(tree, program):
     assert warnings == ""
     words = re.compile(r"[\w-]+").findall
     text = run([tree / "bin" / program, "--help"])[1]
-    assert set(words(text.lower())) - set(words(page.lower())) <= {"usage"}
+    # The man page has its own headings, so it omits those of the help.
+    text = re.sub(r"^(Usage|Commands[\w ]*):", "", text, flags=re.MULTILINE)
+    assert set(words(text.lower())) - set(words(page.lower())) == set()
 
 
 def complete(tree, shell, line):
