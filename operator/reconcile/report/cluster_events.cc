@@ -36,6 +36,7 @@ std::vector<ResourceEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus
   const api::Condition& ready = *api::FindCondition(status.conditions, kReadyCondition);
   const bool is_ready = ready.status == "True";
   const bool ready_changed = std::exchange(ready_, is_ready).value_or(is_ready) != is_ready;
+  const bool recovered = recovering_ && ready.reason == kReasonReady;
   // An unacknowledged loss of records does not count as a problem here, because it has its own events.
   // Operations continue despite a loss, and a problem would suppress the event that reports their end.
   const std::string_view problem = DegradedReason(status) == kReasonRecordsLost ? "" : DegradedReason(status);
@@ -52,10 +53,12 @@ std::vector<ResourceEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus
     events.push_back(
         {false, "OperationFinished",
          fmt::format("Finished after {} s. {}", (now_ms - started_ms_ + 500) / 1000, ready.message)});
-  } else if (problem_changed || (ready_changed && stages_.empty())) {
+    recovering_ = false;
+  } else if (problem_changed || (stages_.empty() && (ready_changed || recovered))) {
     const bool outage = ready.reason == kReasonPartitionsOffline || ready.reason == kReasonNoQuorum ||
                         ready.reason == kReasonPartitionsUnwritable;
     events.push_back({outage, ready.reason, ready.message});
+    recovering_ = ready.reason == kReasonServing;
   }
   if (idle) stages_.clear();
   return events;

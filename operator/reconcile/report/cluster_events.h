@@ -35,6 +35,8 @@ class ClusterEventFilter {
   int64_t started_ms_ = 0;             // The time at which the first of them began.
   std::string problem_;                // The reason of Degraded that was reported last, or empty.
   std::optional<bool> ready_;          // The last known value of the Ready condition.
+  // True if the last event has reported that only some brokers serve, so their full recovery needs an event too.
+  bool recovering_ = false;
 };
 
 }  // namespace dohle::reconcile

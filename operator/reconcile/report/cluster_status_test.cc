@@ -137,6 +137,21 @@ TEST_F(ClusterStatusTest, ReportsCauseOfFailingPod) {
             "PodFailing\n");
 }
 
+TEST_F(ClusterStatusTest, QuotesTheLastLogLineUnlessTheBrokerWasKilled) {
+  const auto message_after = [&](int exit_code) {
+    k8s::Json patch = k8s::ReadJson(R"({"status":{"conditions":[{"type":"Ready","status":"False"}],
+        "containerStatuses":[{"name":"broker","state":{"waiting":{"reason":"CrashLoopBackOff"}}}]}})");
+    patch["status"]["containerStatuses"][0]["lastState"]["terminated"] = {{"exitCode", exit_code},
+                                                                          {"message", "the last line"}};
+    LiveObjects live = ConvergedObjects(cluster_);
+    Store(live, k8s::kPods, *live["pods"].begin()->second->body, patch);
+    return NodePods(cluster_, live)[0].problem_message;
+  };
+  EXPECT_NE(message_after(1).find("the last line"), std::string::npos);
+  EXPECT_EQ(message_after(137).find("the last line"), std::string::npos);
+  EXPECT_NE(message_after(137).find("SIGKILL"), std::string::npos);
+}
+
 TEST_F(ClusterStatusTest, ReportsARepairThatDoesNotFinish) {
   observation_.awaiting_repair = {NodeId(0)};
   EXPECT_EQ(DegradedReason(StatusOf(observation_, 60'000)), "ReplicasDamaged");

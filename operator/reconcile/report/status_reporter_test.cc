@@ -294,6 +294,22 @@ TEST_F(StatusReporterTest, ReportsTheMostSevereAilment) {
   EXPECT_EQ(Condition("Degraded").message, "broker 2");
 }
 
+TEST_F(StatusReporterTest, TheLastEventAfterACrashReportsTheFullRecovery) {
+  ReportAfter(1);
+  events_.clear();
+  PodState& pod = observed_.pods[4];
+  pod.ready = false;
+  pod.problem_reason = "PodFailing";
+  pod.problem_message = "the broker has crashed";
+  ReportAfter(1);
+  pod.problem_reason = "";
+  ReportAfter(1);
+  pod.ready = true;
+  ReportAfter(1);
+  ReportAfter(1);
+  EXPECT_THAT(events_, ::testing::ElementsAre("Warning PodFailing", "Serving", "Ready"));
+}
+
 TEST_F(StatusReporterTest, AFrozenBrokerIsReportedAtOnceAlthoughItsPodIsReady) {
   ReportAfter(1);
   topology_.Fence(4);

@@ -105,6 +105,11 @@ void ReadContainer(const Json& container, PodState& state) {
   if (waiting == "CrashLoopBackOff" && !sidecar) {
     const int64_t code = FindInt(container, "lastState.terminated.exitCode", 0);
     const std::string_view kind = resources::ComponentOf(state.id.value());
+    // A process that gets SIGKILL cannot log a cause, so its last line would only mislead.
+    constexpr int64_t kExitCodeOfSigkill = 137;
+    const std::string cause = code == kExitCodeOfSigkill
+                                  ? " (it was killed with SIGKILL)"
+                                  : TerminationMessage(FindString(container, "lastState.terminated.message"));
     state.crash_looping = true;
     state.problem_reason = state.out_of_memory.empty() ? kReasonPodFailing : kReasonOutOfMemory;
     state.problem_message =
@@ -112,8 +117,7 @@ void ReadContainer(const Json& container, PodState& state) {
             ? state.out_of_memory
             : fmt::format("the {} in Pod {} exited with code {} after {}{}; see `kubectl logs {} --previous`",
                           kind, state.name, code, CountText(FindInt(container, "restartCount", 0), "restart"),
-                          TerminationMessage(FindString(container, "lastState.terminated.message")),
-                          state.name);
+                          cause, state.name);
   } else if (waiting == "ImagePullBackOff" || waiting == "ErrImagePull" || waiting == "InvalidImageName" ||
              waiting == "ErrImageNeverPull") {
     state.problem_reason = kReasonImageUnavailable;
