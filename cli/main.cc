@@ -36,7 +36,7 @@ Status RunCommand(CommandLine line, Terminal& terminal) {
   // Without own_process, Ctrl-C terminates this process and any credential plugin that it runs.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
   posix.Start();
-  Status status = ApplyDefaultLocalMode(line, posix.env().file_system, terminal);
+  Status status = SelectLocalMode(line, posix.env().file_system, terminal);
   const std::unique_ptr<Target> target = MakeTarget(line, posix.env(), terminal);
   if (status.ok()) {
     Session session(posix.env(), terminal, *target, line.options);

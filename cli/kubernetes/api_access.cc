@@ -30,14 +30,20 @@ StatusOr<std::string> SelectedKubeconfig(env::Env& env, const Invocation& invoca
 
 }  // namespace
 
-Status ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal) {
+Status SelectLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal) {
+  if (line.invocation.Has("--local")) {
+    const std::string directory = line.invocation.Value("--local");
+    if (files.Exists(directory)) return OkStatus();
+    return InvalidArgumentError(
+        "the directory {} does not exist. Correct the value of --local, or create the directory", directory);
+  }
   constexpr char kDirectoryOfMakeRun[] = "dohle-local";
   if (line.options.program.starts_with(kPluginProgram) || !files.Exists(kDirectoryOfMakeRun))
     return OkStatus();
   // These commands use no cluster.
   if (line.path.starts_with("profile ") || line.path.starts_with("log ") || line.path == "completion")
     return OkStatus();
-  for (const char* flag : {"--local", "--kubeconfig", "--context", "--bootstrap-server"}) {
+  for (const char* flag : {"--kubeconfig", "--context", "--bootstrap-server"}) {
     if (line.invocation.Has(flag)) return OkStatus();
   }
   Invocation with_flag = line.invocation;

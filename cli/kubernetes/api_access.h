@@ -15,8 +15,9 @@ namespace dohle::cli {
 
 // Adds `--local dohle-local` to `line` if that directory exists and nothing selects another cluster. A command for
 // brokers that has no flag for a Cluster uses the directory only while an operator runs for it. Returns an error
-// instead of selecting a directory that belongs to another user.
-Status ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal);
+// instead of selecting a directory that belongs to another user. If `line` already has --local, the function only
+// checks that its directory exists, so that no command acts on a misspelt name.
+Status SelectLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal);
 
 // These two require --local. They return the data directory, and the start of a command line that runs this tool
 // for the same local mode.

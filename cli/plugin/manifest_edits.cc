@@ -238,7 +238,6 @@ StatusOr<std::string> ApplyLocalManifest(env::FileSystem& files, const std::stri
   }
   const std::string destination = env::JoinPath(directory, name);
   DOHLE_RETURN_IF_ERROR(CheckNothingIsLost(files, destination, file, documents));
-  DOHLE_RETURN_IF_ERROR(files.CreateDirectories(directory));
   DOHLE_RETURN_IF_ERROR(files.WriteFileAtomically(destination, text));
   std::string report;
   for (const local::YamlDocument& document : documents) {

@@ -150,6 +150,14 @@ def test_nothing_is_asked_about_a_missing_resource(offline):
         assert expected in result.err and "Delete" not in result.err + result.out
 
 
+@pytest.mark.quick
+def test_a_misspelt_directory_of_local_mode_is_refused(offline):
+    (offline.directory / "a.yaml").write_text("apiVersion: v1\nkind: Secret\nmetadata: {name: a}\n")
+    for line in ("status", "topic list", "resource apply a.yaml"):
+        assert "locl does not exist" in offline.run(*line.split(), "--local", "locl", code=2).err, line
+    assert not (offline.directory / "locl").exists()
+
+
 def _beside_local_mode(tool, host="127.0.0.1", port=1):
     """Creates ./dohle-local as if its operator listened at that address, and returns the directory."""
     data = tool.directory / "dohle-local/.dohle"
