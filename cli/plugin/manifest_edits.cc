@@ -158,8 +158,8 @@ StatusOr<std::map<ResourceKey, std::string>> DeletionSettings(const ManifestsByP
   }
   if (mistake.ok()) return patches;
   return FailedPreconditionError(
-      "{}\nNothing was deleted, because this mistake may hide a deletionPolicy. Correct or remove the "
-      "document, and repeat this command.",
+      "{}\nNothing was deleted, because this mistake may hide a deletionPolicy. Correct the mistake, and "
+      "repeat this command.",
       Message(mistake));
 }
 

@@ -91,7 +91,8 @@ StatusOr<Change> StopOrStart(const PluginCommand& command, const k8s::ObjectMeta
   patch["metadata"]["resourceVersion"] = cluster.resource_version;
   return Change{std::move(patch), stopped.empty()
                                       ? fmt::format("{}: all brokers will run\n", name)
-                                      : fmt::format("{}: stopped brokers: {}\n", name, Joined(stopped))};
+                                      : fmt::format("{}: the brokers with these ids will not run: {}\n", name,
+                                                    Joined(stopped))};
 }
 
 bool HasPlan(const Json& cluster, const std::string& plan_id) {

@@ -140,6 +140,10 @@ Json StoredObjects(Session& session, k8s::Client* client, const local::Kind* kin
   return stored;
 }
 
+constexpr char kTopicDeletionNote[] =
+    "Unless a Topic's deletionPolicy is Retain, the operator deletes its records when its "
+    "deletionGracePeriodSeconds have passed.";
+
 Status DeleteFromLocalMode(const Invocation& invocation, Session& session, k8s::Client* client) {
   const std::vector<std::string>& words = invocation.arguments;
   const bool takes_file = words.size() == 1;
@@ -154,6 +158,7 @@ Status DeleteFromLocalMode(const Invocation& invocation, Session& session, k8s::
   StatusOr<std::string> report;
   if (takes_file) {
     DOHLE_RETURN_IF_ERROR(session.env().file_system.ReadFileToString(words[0]).status());
+    session.Note(kTopicDeletionNote);
     DOHLE_RETURN_IF_ERROR(
         session.Confirm({}, fmt::format("Delete all resources that {} describes?", words[0])));
     report = plugin::DeleteLocalManifest(session.env(), directory, StoredObjects(session, client, nullptr),
@@ -165,12 +170,7 @@ Status DeleteFromLocalMode(const Invocation& invocation, Session& session, k8s::
     const std::string name = k8s::ToString(selected);
     DOHLE_RETURN_IF_ERROR(plugin::CheckLocalResourceExists(
         session.env().file_system, directory, StoredObjects(session, client, kind), *kind, name));
-    if (kind->resource == k8s::kTopics) {
-      session.Note(
-          fmt::format("Unless the Topic's deletionPolicy is Retain, its records are deleted after a grace "
-                      "period, whose end `{} status` shows.",
-                      session.options().program));
-    }
+    if (kind->resource == k8s::kTopics) session.Note(kTopicDeletionNote);
     DOHLE_RETURN_IF_ERROR(
         session.Confirm({}, fmt::format("Delete the {} {}, and remove its document from {}?",
                                         kind->resource.kind, name, directory)));

@@ -52,9 +52,10 @@ class PluginTest : public local::StoreTest {
 };
 
 TEST_F(PluginTest, StopsAndStartsBrokers) {
-  EXPECT_EQ(Run(Action::kStop, {"main", "2", "0"}), "kafka/main: stopped brokers: 0,2\n");
+  EXPECT_EQ(Run(Action::kStop, {"main", "2", "0"}),
+            "kafka/main: the brokers with these ids will not run: 0,2\n");
   EXPECT_EQ(Annotation("dohle.dev/stop"), "0,2");
-  EXPECT_EQ(Run(Action::kStart, {"main", "0"}), "kafka/main: stopped brokers: 2\n");
+  EXPECT_EQ(Run(Action::kStart, {"main", "0"}), "kafka/main: the brokers with these ids will not run: 2\n");
   const auto hibernated = [&] {
     return k8s::FindBool(Do(store().Get(k8s::kClusters, kName)).value(), "spec.hibernated", false);
   };
@@ -92,7 +93,7 @@ TEST_F(PluginTest, StopsOnlyNodesThatExist) {
   // This broker has no Pod, so only its claim shows that it exists.
   Create(k8s::kPersistentVolumeClaims, {"kafka", "data-main-7"},
          {{"metadata", {{"labels", {{"dohle.dev/cluster", "main"}, {resources::IdLabelOf(7), "7"}}}}}});
-  EXPECT_EQ(Run(Action::kStop, {"main", "7"}), "kafka/main: stopped brokers: 7\n");
+  EXPECT_EQ(Run(Action::kStop, {"main", "7"}), "kafka/main: the brokers with these ids will not run: 7\n");
 }
 
 // Returns `stale` from the first Get(), as if another client had updated the object right after that read.

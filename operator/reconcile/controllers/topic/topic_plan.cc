@@ -418,8 +418,8 @@ void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, cons
       DropFinalizer(decision, input);
       return ReportNotReady(
           decision, input, observed, kReasonClusterNotFound,
-          fmt::format("{} does not exist in this namespace. Create it, or create this Topic again "
-                      "with the correct spec.cluster.",
+          fmt::format("{} does not exist in this namespace. Create it. If spec.cluster is wrong, delete "
+                      "this Topic, and then create it with the correct value.",
                       cluster.name));
     case KafkaCluster::State::kDeleting:
       DropFinalizer(decision, input);
