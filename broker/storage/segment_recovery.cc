@@ -35,7 +35,11 @@ StatusOr<bool> CheckBaseOffset(const Segment& segment, env::File& file, uint64_t
   DOHLE_ASSIGN_OR_RETURN(const auto following, ReadBatchHeader(file, end, segment.size()));
   const bool one_bit_differs =
       std::has_single_bit(static_cast<uint64_t>(header.base_offset.value() ^ expected.value()));
-  const bool fills_gap = restored_end == (following ? following->base_offset : synced);
+  // `synced` may be outdated, and lie within a gap that compaction has left. It is therefore no evidence against a
+  // last batch whose offsets fit between the previous batch and the next segment.
+  const bool fits_segment = header.base_offset > expected && header.next_offset() <= known_end;
+  const bool fills_gap =
+      following ? restored_end == following->base_offset : restored_end == synced && !fits_segment;
   if (!fills_gap || (restored_end > synced && !one_bit_differs)) {
     if (following)
       return following->base_offset < restored_end || following->base_offset >= header.next_offset();

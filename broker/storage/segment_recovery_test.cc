@@ -23,5 +23,18 @@ TEST_F(SegmentRecoveryTest, KeepsBatchesBehindDamageOnlyIfTheyWereSynced) {
   EXPECT_EQ(torn.truncated_bytes, 2 * batch_bytes_);
 }
 
+TEST_F(SegmentRecoveryTest, AnOutdatedRecoveryPointDoesNotMoveTheBatchAfterAGap) {
+  AddSegment({100, 200});
+  const auto recover_with_last_offset = [this](char offset) {
+    Overwrite(PathOf(0, kLogSuffix), batch_bytes_ + 7, std::string(1, offset));
+    return RecoverSegment(
+               segments_.at(0), Offset(0), /*synced=*/Offset(2), 0, [](const BatchHeader&) {},
+               /*known_end=*/Offset(10))
+        ->next_offset;
+  };
+  EXPECT_EQ(recover_with_last_offset(9), Offset(10)) << "compaction may have removed the offsets 1 to 8";
+  EXPECT_EQ(recover_with_last_offset(17), Offset(2)) << "this offset cannot belong to the segment";
+}
+
 }  // namespace
 }  // namespace dohle::storage
