@@ -51,11 +51,10 @@ StatusOr<MetaProperties> ParseAnyVersion(std::string_view text) {
   return MetaProperties{cluster_id, node_id, *id};
 }
 
-bool DiffersInOneBit(std::string_view a, std::string_view b) {
-  if (a.size() != b.size()) return false;
-  int bits = 0;
-  for (size_t i = 0; i < a.size(); ++i) bits += std::popcount(static_cast<uint8_t>(a[i] ^ b[i]));
-  return bits == 1;
+// Returns true if no byte differs in more than one bit. A new id changes most of its bytes in several bits.
+bool DiffersInFlippedBits(std::string_view a, std::string_view b) {
+  return std::ranges::equal(a, b,
+                            [](char x, char y) { return std::popcount(static_cast<uint8_t>(x ^ y)) <= 1; });
 }
 
 bool ShouldRestore(std::string_view text, std::string_view copy, NodeId node_id) {
@@ -64,7 +63,7 @@ bool ShouldRestore(std::string_view text, std::string_view copy, NodeId node_id)
   if (text == copy || !before.ok()) return false;
   // An administrator has changed node.id both here and in the configuration.
   if (now.ok() && now->node_id == node_id && before->node_id != node_id) return false;
-  if (copy.starts_with(text) || DiffersInOneBit(text, copy)) return true;
+  if (copy.starts_with(text) || DiffersInFlippedBits(text, copy)) return true;
   if (!now.ok()) return !absl::IsUnimplemented(now.status());
   const auto is_garbage = [](char c) { return c < ' ' || c > '~'; };
   if (now->cluster_id != before->cluster_id && std::ranges::any_of(now->cluster_id, is_garbage)) return true;

@@ -12,7 +12,7 @@
 namespace dohle {
 
 // Repairs and completes meta.properties in each of `directories`:
-//   - A file that is missing, unreadable as an identity, shortened or changed in one bit is restored from the
+//   - A file that is missing, unreadable as an identity, shortened or has flipped bits is restored from the
 //     copy. So is one whose cluster id is no longer printable. The restored file may name another node or cluster,
 //     which the caller then refuses as usual. Any other difference from the copy counts as a deliberate edit.
 //   - A file of the node `node_id` that Apache Kafka accepts is rewritten as version 1 with all ids if necessary.

@@ -42,6 +42,11 @@ TEST_F(DirectoryIdentityTest, RestoresAFileThatIsMissingShortenedOrChangedInAnyB
       ASSERT_EQ(Repaired(), original_) << damaged;
     }
   }
+  std::string twice = text_;
+  twice[twice.find("shop")] ^= 1;
+  twice[twice.find("directory.id=") + 15] ^= 2;
+  Write("/a", twice);
+  EXPECT_EQ(Repaired(), original_);
   Write("/a", "version=1\nnode.id=1\ncluster.id=shop\n");
   EXPECT_EQ(Repaired(), original_);
   Write("/a", std::string(text_).replace(text_.find("shop"), 1, "\x8c"));
