@@ -13,8 +13,6 @@ import pytest
 from harness import prometheus as promtool
 from harness.packages import ROOT
 
-pytestmark = pytest.mark.quick
-
 RULES = [ROOT / "dashboards/rules" / f"{name}.yaml" for name in ("recording", "estimates", "alerts")]
 START, END = 5, 40
 BROKERS, VOTERS = range(6), range(3)
