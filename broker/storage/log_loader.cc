@@ -370,10 +370,10 @@ Offset LogLoader::SyncedEnd(size_t i) const {
 
 StatusOr<RecoveredSegment> LogLoader::Recover(size_t i, Offset trusted,
                                               absl::FunctionRef<void(const BatchHeader&)> on_batch) {
-  const Offset known_end =
-      options_.has_checkpoints ? segments_.EndOf(i, options_.recovery_point) : Offset(INT64_MAX);
-  auto result = RecoverSegment(segments_.at(i), trusted, SyncedEnd(i), options_.config->index_interval_bytes,
-                               on_batch, known_end, options_.has_checkpoints ? &set_aside_ : nullptr);
+  RecoveryEvidence evidence{.trusted = trusted, .synced = SyncedEnd(i), .may_have_gaps = MayHaveGaps()};
+  if (options_.has_checkpoints) evidence.known_end = segments_.EndOf(i, options_.recovery_point);
+  auto result = RecoverSegment(segments_.at(i), evidence, options_.config->index_interval_bytes, on_batch,
+                               options_.has_checkpoints ? &set_aside_ : nullptr);
   if (result.ok() && result->damaged_offset) findings_.suspects.push_back(*result->damaged_offset);
   return result;
 }

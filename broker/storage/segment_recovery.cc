@@ -29,21 +29,22 @@ StatusOr<OffsetPosition> FindScanStart(Segment& segment, const env::File& file, 
 // fills the offsets between them, it must start where the previous one ends.
 // Returns false if the base offset is damaged and cannot be restored.
 StatusOr<bool> CheckBaseOffset(const Segment& segment, env::File& file, uint64_t position, Offset expected,
-                               Offset synced, Offset known_end, BatchHeader& header) {
+                               const RecoveryEvidence& evidence, BatchHeader& header) {
   const Offset restored_end = expected + header.last_offset_delta + 1;
   const uint64_t end = position + static_cast<uint64_t>(header.size());
   DOHLE_ASSIGN_OR_RETURN(const auto following, ReadBatchHeader(file, end, segment.size()));
   const bool one_bit_differs =
       std::has_single_bit(static_cast<uint64_t>(header.base_offset.value() ^ expected.value()));
-  // `synced` may be outdated, and lie within a gap that compaction has left. It is therefore no evidence against a
-  // last batch whose offsets fit between the previous batch and the next segment.
-  const bool fits_segment = header.base_offset > expected && header.next_offset() <= known_end;
+  const bool fits_segment = header.next_offset() <= evidence.known_end;
+  // The recovery point may be outdated, and lie within a gap that compaction has left. In such a log, it is no
+  // evidence against a last batch whose offsets fit between the previous batch and the next segment.
+  const bool may_follow_gap = evidence.may_have_gaps && header.base_offset > expected && fits_segment;
   const bool fills_gap =
-      following ? restored_end == following->base_offset : restored_end == synced && !fits_segment;
-  if (!fills_gap || (restored_end > synced && !one_bit_differs)) {
+      following ? restored_end == following->base_offset : restored_end == evidence.synced && !may_follow_gap;
+  if (!fills_gap || (restored_end > evidence.synced && !one_bit_differs)) {
     if (following)
       return following->base_offset < restored_end || following->base_offset >= header.next_offset();
-    return header.next_offset() <= known_end || (!one_bit_differs && expected >= synced);
+    return fits_segment || (!one_bit_differs && expected >= evidence.synced);
   }
   log::Warning("storage",
                "The batch at position {} of {} has the damaged base offset {}. Restoring offset {}.",
@@ -89,15 +90,15 @@ Status SetTailAside(Segment& segment, env::File& file, uint64_t position, Recove
 
 }  // namespace
 
-StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offset synced,
+StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, const RecoveryEvidence& evidence,
                                           int32_t index_interval_bytes,
                                           absl::FunctionRef<void(const BatchHeader&)> on_batch,
-                                          Offset known_end, RecoverySetAside* set_aside) {
+                                          RecoverySetAside* set_aside) {
   SegmentIndex& index = segment.index();
   const Status loaded = index.Load();
   DOHLE_RETURN_IF_ERROR(absl::IsNotFound(loaded) ? index.Create() : loaded);
   DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, segment.file());
-  DOHLE_ASSIGN_OR_RETURN(const OffsetPosition start, FindScanStart(segment, *file, trusted));
+  DOHLE_ASSIGN_OR_RETURN(const OffsetPosition start, FindScanStart(segment, *file, evidence.trusted));
   const uint64_t size = segment.size();
   RecoveredSegment result{segment.base_offset()};
   uint64_t valid = start.position;
@@ -108,12 +109,13 @@ StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offs
     BatchHeader header = whole ? DecodeBatchHeader(batch.data()) : BatchHeader();
     const bool offset_is_known = valid == 0 || valid > start.position;
     if (whole && offset_is_known && header.base_offset != result.next_offset) {
-      DOHLE_ASSIGN_OR_RETURN(
-          whole, CheckBaseOffset(segment, *file, valid, result.next_offset, synced, known_end, header));
+      DOHLE_ASSIGN_OR_RETURN(whole,
+                             CheckBaseOffset(segment, *file, valid, result.next_offset, evidence, header));
     }
     if (!whole || header.base_offset < result.next_offset || !segment.place().CanHold(header.last_offset())) {
       const Offset damaged = result.next_offset;
-      DOHLE_ASSIGN_OR_RETURN(bool skipped, SkipDamage(*file, size, synced, valid, result.next_offset));
+      DOHLE_ASSIGN_OR_RETURN(bool skipped,
+                             SkipDamage(*file, size, evidence.synced, valid, result.next_offset));
       if (!skipped) {
         const Status kept = SetTailAside(segment, *file, valid, set_aside);
         if (kept.ok()) break;
