@@ -144,16 +144,20 @@ unit: build  ## Runs the unit tests and the simulations with a few fixed seeds
 unit-once: $(if $(PREBUILT),,test-tools)  ## Runs `make unit` and the tests with the label `long`, with a few fixed seeds
 	@$(CTEST) --test-dir build --exclude-regex '^sim_rules_test$$'
 
+# product_test takes longer than all other simulations together, so each core runs a part of it.
+ON_EACH_CORE = seq 0 $$(($(JOBS) - 1)) | xargs -P $(JOBS) -I {} env GTEST_TOTAL_SHARDS=$(JOBS) GTEST_SHARD_INDEX={}
 sim-once: $(if $(PREBUILT),,build)  ## Runs every scenario of the simulated product with one seed
-	@seq 0 $$(($(JOBS) - 1)) | xargs -P $(JOBS) -I {} env GTEST_TOTAL_SHARDS=$(JOBS) GTEST_SHARD_INDEX={} DOHLE_SEED=1 \
-	  build/bin/product_test --gtest_filter='Product/ScenarioTest.*' --gtest_brief=1
+	@$(ON_EACH_CORE) DOHLE_SEED=1 build/bin/product_test --gtest_filter='Product/ScenarioTest.*' --gtest_brief=1
 
 FULL_SCALE = DOHLE_TEST_SCALE=full DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-$$(date +%s)}
 unit-all: $(if $(PREBUILT),,test-tools)  ## Runs everything that ctest knows but the simulations, with many seeds and large inputs
 	@$(FULL_SCALE) $(CTEST) --test-dir build --label-exclude '^sim$$'
 
 sim-all: $(if $(PREBUILT),,build)  ## Runs the simulations with all their fixed seeds and scenarios
-	@$(FULL_SCALE) $(CTEST) --test-dir build --label-regex '^sim$$'
+	@status=0; \
+	  $(FULL_SCALE) $(CTEST) --test-dir build --label-regex '^sim$$' --exclude-regex '^product_test$$' || status=1; \
+	  $(ON_EACH_CORE) $(FULL_SCALE) build/bin/product_test --gtest_brief=1 || status=1; \
+	  exit $$status
 
 conformance:  ## Compares the broker's responses with Apache Kafka's, and checks the dashboards' queries
 	@$(SCENARIOS) conformance/wire conformance/dashboards -- --times -n $(JOBS) $(ARGS)
@@ -258,7 +262,7 @@ FIXED_TESTS = Product/ScenarioTest.*:*.ASeedIsARun/*:RegressionSeedsTest.*:Tieri
 sim: $(if $(PREBUILT),,build)  ## Runs the simulations with new seeds: the broker's for SIM_SECONDS, COMBINATIONS of damage, the others with SEEDS seeds
 	@DOHLE_SIM_FIRST=$${DOHLE_SIM_FIRST:-$$(date +%s)} DOHLE_SIM_SECONDS=$(SIM_SECONDS) DOHLE_SIM_SEEDS=$(SEEDS) \
 	  DOHLE_DAMAGE_COMBINATIONS=$(COMBINATIONS) DOHLE_TEST_SCALE=full GTEST_FILTER='-$(FIXED_TESTS)' \
-	  ctest --test-dir build --output-on-failure --no-tests=error --label-regex '^sim$$' --exclude-regex $(FIXED_PROGRAMS)
+	  $(CTEST) --test-dir build --label-regex '^sim$$' --exclude-regex $(FIXED_PROGRAMS)
 
 search: deps-build deps-test  ## Optimises the simulated product, and runs SEEDS new random scenarios on all cores
 	@cmake --preset search -Wno-dev --log-level=WARNING >/dev/null

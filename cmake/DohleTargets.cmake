@@ -311,6 +311,10 @@ function(dohle_test name)
   endif()
   add_test(NAME ${name} COMMAND ${program})
   set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT} ENVIRONMENT "${ARG_ENVIRONMENT}")
+  # In a new build directory, ctest knows no durations. It would start the longest simulation last, beside an idle core.
+  if(sim IN_LIST ARG_LABELS)
+    set_tests_properties(${name} PROPERTIES COST ${ARG_TIMEOUT})
+  endif()
 
   list(JOIN sources " " sources)
   list(JOIN ARG_LABELS "," labels)
