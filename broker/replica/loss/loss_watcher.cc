@@ -70,6 +70,18 @@ bool IsUnexplained(const MetadataImage& image, NodeId broker, int64_t known_gene
          directory.partition.topic.size() < kShortenedTopicBytes;
 }
 
+// Returns true if the recovery point checkpoint of `directory` shows that `partition` had flushed records from `end` on,
+// which the manifest does not list because it is missing, corrupt or outdated. Any of them may have been committed.
+bool LacksUnlistedRecords(const storage::LogDirectory& directory, const Partition& partition, Offset end) {
+  // A crash between the writes of the two files explains why they disagree.
+  if (!directory.clean_shutdown() && !directory.manifest().empty()) return false;
+  const Offset flushed = storage::OffsetOf(directory.recovery_points(), partition.name()).value_or(Offset(0));
+  if (flushed <= end) return false;
+  const auto entry = directory.manifest().find(partition.name());
+  return entry == directory.manifest().end() ||
+         (entry->second.topic_id == partition.topic_id() && entry->second.recovery_point < flushed);
+}
+
 // Makes a log that has lost its last records forget its idle producers. A producer continues with the
 // sequence number after its last acknowledged batch, even if that batch is lost. If the log still remembered
 // an earlier batch, it would respond with OUT_OF_ORDER_SEQUENCE_NUMBER, which can be fatal for the producer.
@@ -226,8 +238,9 @@ env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const st
     findings_.in_sync_at[key] = image.provenance.last_contained_offset;
 
   IncompleteLog found{.leader_epoch = state->leader_epoch, .was_alone = state->replicas.size() == 1};
-  bool is_listed = false;
+  bool is_listed = false, lacks_unlisted = false;
   for (const auto& directory : directories_.registry().directories()) {
+    lacks_unlisted = lacks_unlisted || LacksUnlistedRecords(*directory, partition, end);
     const auto entry = directory->manifest().find(partition.name());
     if (entry == directory->manifest().end() || entry->second.topic_id != key.topic_id) continue;
     is_listed = true;
@@ -238,7 +251,8 @@ env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const st
   const bool unassigned = assigned == kUnassignedDirectory || assigned == kMigratingDirectory;
   const bool emptied = !is_listed && !has_files && (unassigned ? used.empty() : !used.contains(assigned));
   // After a clean shutdown, the checkpoint shows exactly whether a missing segment had committed records.
-  const bool may_lack_end = emptied || (lost_last_segment && (found.may_lack_more || !is_listed));
+  const bool may_lack_end =
+      emptied || lacks_unlisted || (lost_last_segment && (found.may_lack_more || !is_listed));
   if (!may_lack_end && found.high_watermark <= end) co_return;
   // If the log already has a finding from an earlier start, that finding keeps its epoch and high watermark.
   // The partition may have reused the lost offsets in a later epoch, so the new values could hide the loss.

@@ -185,6 +185,32 @@ TEST_F(LossWatcherTest, TheManifestRevealsAMissingLog) {
   EXPECT_EQ(Check(), "incomplete-leader 0 to 8;");
 }
 
+TEST_F(LossWatcherTest, TheRecoveryPointRevealsALossIfTheManifestIsCorrupt) {
+  const auto corrupt_manifest = [&] {
+    ASSERT_TRUE(files().WriteFileAtomically(Path() + "/dohle-log-manifest", "corrupt").ok());
+  };
+  Restart(corrupt_manifest);
+  EXPECT_EQ(Check(), "") << "the log is complete";
+  Restart([&] {
+    corrupt_manifest();
+    const std::string bytes = *files().ReadFileToString(SegmentPath());
+    ASSERT_TRUE(files().WriteFileAtomically(SegmentPath(), bytes.substr(0, bytes.size() / 3)).ok());
+  });
+  EXPECT_EQ(Check(), "incomplete-leader from 3 on;");
+}
+
+TEST_F(LossWatcherTest, TheRecoveryPointRevealsALossIfTheManifestIsAsOldAsTheLog) {
+  Restart([] {});
+  std::map<std::string, std::string> backup;
+  for (const std::string& path : {SegmentPath(), Path() + "/dohle-log-manifest"})
+    backup[path] = *files().ReadFileToString(path);
+  Append(0);
+  Restart([&] {
+    for (const auto& [path, bytes] : backup) ASSERT_TRUE(files().WriteFileAtomically(path, bytes).ok());
+  });
+  EXPECT_EQ(Check(), "incomplete-leader from 9 on;");
+}
+
 TEST_F(LossWatcherTest, AReplacedDiskIsRememberedAfterTheMetadataHasTheNewOne) {
   Restart([&] {
     ASSERT_TRUE(files().RemoveRecursively(Path()).ok());
