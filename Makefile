@@ -156,7 +156,7 @@ unit-all: $(if $(PREBUILT),,test-tools)  ## Runs everything that ctest knows but
 sim-all: $(if $(PREBUILT),,build)  ## Runs the simulations with all their fixed seeds and scenarios
 	@status=0; \
 	  $(FULL_SCALE) $(CTEST) --test-dir build --label-regex '^sim$$' --exclude-regex '^product_test$$' || status=1; \
-	  $(ON_EACH_CORE) $(FULL_SCALE) build/bin/product_test --gtest_brief=1 || status=1; \
+	  $(ON_EACH_CORE) $(FULL_SCALE) timeout 3h build/bin/product_test --gtest_brief=1 || status=1; \
 	  exit $$status
 
 conformance:  ## Compares the broker's responses with Apache Kafka's, and checks the dashboards' queries

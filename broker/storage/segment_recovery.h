@@ -17,7 +17,7 @@ struct RecoveredSegment {
   std::optional<Offset> damaged_offset;  // The first damage that was skipped and not cut off.
 };
 
-// Describes what the files beside a segment, such as the checkpoints, say about its offsets.
+// Holds the facts about the offsets of a segment that come from other files, such as the checkpoints.
 struct RecoveryEvidence {
   // The check starts at the last index entry below this offset. Earlier batches were synced and are not read.
   Offset trusted;
