@@ -42,7 +42,8 @@ void LossPlane::Start() {
 }
 
 env::Task<void> LossPlane::Stop() {
-  stop_.Stop();
+  stopping_ = true;
+  components_.watcher.check_due().Notify();
   co_await checking_.WaitUntilIdle();
   // The operator keeps the volumes of a drained broker only for the findings that it has seen in DescribeLogDirs.
   const env::MonotonicTime deadline = env_.clock.Now() + kLastReportTimeout;
@@ -51,11 +52,11 @@ env::Task<void> LossPlane::Stop() {
 }
 
 env::Task<void> LossPlane::ReportLoop(env::RunningTasks::Hold) {
-  while (!stop_.stopped()) {
+  while (!stopping_) {
     std::vector<kafka::Loss> losses;
     {
       const env::RunningTasks::Hold checking = checking_.Take();
-      (void)co_await stop_.SleepFor(kLossCheckInterval);
+      co_await components_.watcher.check_due().WaitFor(kLossCheckInterval);
       // The last check stores the losses that were reported just before the shutdown.
       losses = co_await components_.watcher.Check();
       reporting_ = !losses.empty() && DOHLE_RULE(report_found_losses);

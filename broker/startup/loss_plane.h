@@ -9,7 +9,6 @@
 #include "broker/replica/loss/loss_watcher.h"
 #include "broker/startup/private_link.h"
 #include "lib/env/running_tasks.h"
-#include "lib/env/stop_signal.h"
 
 namespace dohle {
 
@@ -43,10 +42,10 @@ class LossPlane {
   env::Env& env_;
   const Components components_;
   PrivateLink link_;
-  env::StopSignal stop_;
   env::RunningTasks checking_;  // It counts a call of LossWatcher::Check().
   env::RunningTasks running_;
   bool reporting_ = false;
+  bool stopping_ = false;
 };
 
 }  // namespace dohle

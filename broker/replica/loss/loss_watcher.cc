@@ -70,8 +70,9 @@ bool IsUnexplained(const MetadataImage& image, NodeId broker, int64_t known_gene
          directory.partition.topic.size() < kShortenedTopicBytes;
 }
 
-// Returns true if the recovery point checkpoint of `directory` shows that `partition` had flushed records from `end` on,
-// which the manifest does not list because it is missing, corrupt or outdated. Any of them may have been committed.
+// Returns true if only the recovery point checkpoint of `directory` shows that the log of `partition` once continued
+// beyond `end`. That happens if the manifest is missing, corrupt or outdated. The checkpoint has no high watermark, so
+// any of the missing records may have been committed.
 bool LacksUnlistedRecords(const storage::LogDirectory& directory, const Partition& partition, Offset end) {
   // A crash between the writes of the two files explains why they disagree.
   if (!directory.clean_shutdown() && !directory.manifest().empty()) return false;
@@ -158,19 +159,22 @@ env::Task<void> LossWatcher::Publish(const metadata::MetadataUpdate& update) {
   const bool all = update.changes.everything;
   if (!std::exchange(started_, true)) co_await ExamineStart(update.after);
   const std::vector<AssignedPartition> changed = ChangedPartitions(update, node_id_, all);
+  bool is_check_due = false;
   for (const AssignedPartition& each : changed) {
     const TopicIdPartition key{each.topic->id, each.partition};
     // If a replica was reassigned away and has now returned, it has missed records in between. It no longer
     // counts as having been in sync, even if its log is unchanged since startup.
     if (!all && starts_.contains(key) && FindReplica(*update.before, key, node_id_) == nullptr)
       starts_[key] = kNoOffset;
+    const auto log = findings_.incomplete_logs.find(key);
+    if (log == findings_.incomplete_logs.end()) continue;
     // A cancelled reassignment can leave an incomplete log as the partition's only replica. This broker must
     // then report the possible loss itself.
     const PartitionRegistration& state = *each.registration;
     const bool unproven = metadata::HasNoCompleteReplica(state) ||
                           state.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering;
-    if (state.replicas.size() == 1 && unproven && findings_.incomplete_logs.contains(key))
-      findings_.incomplete_logs[key].was_alone = true;
+    if (state.replicas.size() == 1 && unproven) log->second.was_alone = true;
+    is_check_due = is_check_due || log->second.was_alone;
   }
   if (all || !changed.empty() ||
       metadata::LossEntries(*update.before).size() != metadata::LossEntries(*update.after).size())
@@ -182,6 +186,7 @@ env::Task<void> LossWatcher::Publish(const metadata::MetadataUpdate& update) {
   if (!own_registration_.begun() || all) co_await Save();
   own_registration_.ObserveImage(*update.after);
   if (own_registration_.begun()) image_ = update.after;
+  if (is_check_due) check_due_.Notify();
 }
 
 env::Task<void> LossWatcher::ExamineStart(metadata::ImagePtr image) {

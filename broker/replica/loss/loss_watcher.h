@@ -27,6 +27,7 @@
 #include "broker/replica/loss/flushed_topics.h"
 #include "broker/replica/partition/loss_recorder.h"
 #include "broker/storage/set_aside_content.h"
+#include "lib/env/auto_reset_event.h"
 
 namespace dohle::replica {
 
@@ -53,8 +54,11 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   // The controller uses them to decide whether electing one of these replicas can lose records.
   void Annotate(std::vector<LeaderlessLogs::Description>& logs) const;
   // Returns the losses that the caller should send to the controller. It returns them again until the metadata has them.
-  // Call it about once a second, one call at a time.
+  // Call it about once a second and whenever check_due() is notified, one call at a time.
   env::Task<std::vector<kafka::Loss>> Check();
+  // Returns the event that the caller of Check() waits for. If a partition's only replica is incomplete, each change of
+  // that partition notifies the event. The partition may move away at once, and only this broker knows of its loss.
+  env::AutoResetEvent& check_due() { return check_due_; }
   // Returns the number of losses and incomplete logs that only this broker knows about, and that would be
   // forgotten if its volumes were deleted. The result is positive until the broker has registered. The task
   // may be awaited on any executor.
@@ -101,6 +105,7 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   // The content of kFindingsFile in each directory, if it is known.
   std::map<DirectoryId, std::string> saved_;
   bool saving_ = false;
+  env::AutoResetEvent check_due_;
   env::MonotonicTime next_search_;  // The time of the next search for directories.
 };
 
