@@ -147,6 +147,10 @@ Status World::SetClock(std::string_view machine, absl::Duration offset) {
   return OkStatus();
 }
 
+absl::Duration World::MinNodeClockOffset() const {
+  return std::ranges::min_element(parts_->machines.all(), {}, &Machine::clock_offset)->clock_offset;
+}
+
 void World::RunFor(absl::Duration duration) {
   const absl::Duration end = now() + duration;
   do {

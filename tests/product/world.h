@@ -144,6 +144,8 @@ class World {
   // Sets the wall clock of "operator", "api" or a Node with its Pods to the true time plus `offset`. The clients and
   // the tool always have the true time. Returns kNotFound for any other name.
   Status SetClock(std::string_view machine, absl::Duration offset);
+  // Returns the lowest offset among the clocks of the Nodes.
+  absl::Duration MinNodeClockOffset() const;
 
   // --- The history
 

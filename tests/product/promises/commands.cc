@@ -646,6 +646,9 @@ Status Observer::CheckFinalState() {
         Await([this, group = topic, letters] { return ReadDeadLetters(&client_, group, letters); }));
     world_.Note(fmt::format("The group {} has given up {} records, and has {} dead letters.", topic,
                             history_.groups.at(topic).given_up.size(), letters->size()));
+    // A letter has the time of an unknown broker's clock. The checker needs the latest true time that this can mean.
+    for (DeadLetter& letter : *letters)
+      letter.at_ms -= absl::ToInt64Milliseconds(world_.MinNodeClockOffset());
     history_.groups.at(topic).dead_letters = *letters;
   }
   for (const api::BrokerStatus& broker : api::DecodeClusterStatus(*world_.Get("Cluster", "main")).brokers) {
