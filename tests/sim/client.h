@@ -67,6 +67,7 @@ class Client {
   env::Task<StatusOr<ConnectionPtr>> Connect(RequestTarget request_target);
   // Discards the cached address of the target, so that the next request looks it up again.
   void Forget(const RequestTarget& request_target) { known_.erase(request_target); }
+  void ForgetAll() { known_.clear(); }
   void Disconnect();
   // Discards the connections that have been closed. Returns whether there were any, or whether a request has lost its
   // connection since the previous call. A real client refreshes its metadata in both cases.

@@ -352,6 +352,9 @@ env::Task<void> Application::Consume(Consumer* consumer) {
       }
       if (member.revoking()) member.Revoke();
     }
+    // A real consumer refreshes its metadata when a connection closes. Without that, it would continue to read from a
+    // restarted leader that is now a follower, which Apache Kafka also allows if a fetch names no leader epoch.
+    if (consumer->fetcher.DropClosedConnections()) consumer->fetcher.ForgetAll();
     const auto owned = member.owned();
     for (const auto& [partition, position] : owned) co_await Poll(consumer, partition, position);
     // The pause only saves processor time. A fetch ends with its segment, so a backlog needs many of them.
