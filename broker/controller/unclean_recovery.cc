@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "broker/controller/min_isr.h"
+#include "broker/controller/partition_change.h"
 #include "broker/controller/replica_lists.h"
 #include "broker/metadata/losses.h"
 #include "broker/metadata/recovered_image.h"
@@ -61,7 +62,7 @@ bool MayHaveForgotten(const LeaderlessLog& log) {
   return log.lost_power || metadata::SpansRecovery(last_written, LeaderEpoch(log.current_leader_epoch));
 }
 
-// Returns true if the replica on the absent `broker` had left the ISR, while enough others are intact.
+// Returns true if the absent replica on `broker` had left the ISR, while enough others are intact.
 //
 // The metadata does not record the last in-sync replicas, and the view of a replica that has crashed can be outdated. An
 // absent replica that was in sync would still be an eligible leader replica, however, unless its broker has registered
@@ -70,7 +71,7 @@ bool MayHaveForgotten(const LeaderlessLog& log) {
 bool IsProvenOutOfSync(const metadata::BrokerRegistration& broker, const PartitionView& partition,
                        const ReplicaLogs& logs) {
   const PartitionRegistration& state = partition.state;
-  if (!broker.fenced || !state.isr.empty() || !state.elr.empty()) return false;
+  if (!state.isr.empty() || !state.elr.empty()) return false;
   // With min.insync.replicas=1, a broker that crashed together with the others can have left the ISR afterwards, and no
   // damage is in the first tier.
   if (EffectiveMinIsr(partition) < 2) return false;
@@ -179,7 +180,10 @@ LogComparison CompareLogs(const DecisionContext& context, const PartitionView& p
     comparison.awaited.erase(lost.begin(), lost.end());
   }
   const auto unneeded = std::ranges::remove_if(comparison.awaited, [&](NodeId id) {
-    return IsProvenOutOfSync(*context.image.cluster.Broker(id), partition, logs);
+    const metadata::BrokerRegistration& broker = *context.image.cluster.Broker(id);
+    // Any other replica is about to report its log.
+    const bool is_absent = broker.fenced || !HasOnlineDirectory(context.image, id, state.DirectoryOf(id));
+    return is_absent && IsProvenOutOfSync(broker, partition, logs);
   });
   comparison.awaited.erase(unneeded.begin(), unneeded.end());
   // A log that cannot be loaded is no intact copy, but an administrator may be able to save most of its records.
