@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/strings/str_split.h"
 #include "broker/storage/files/compaction_state.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/client/loss_admin.h"
@@ -155,6 +156,13 @@ void Administrator::CorrectMistakes(const api::ClusterStatus& status, std::strin
   if (const size_t found = advice.find(kPreviousUrl); found != std::string_view::npos) {
     const std::string_view rest = advice.substr(found + kPreviousUrl.size());
     TryPatch(fmt::format(R"(objectStorage: {{url: "{}"}})", rest.substr(0, rest.find(','))));
+  }
+  const api::Condition* bucket = api::FindCondition(status.conditions, "ObjectStorageReady");
+  if (bucket != nullptr && Mentions(bucket->message, "If unavailable partitions block its restart") &&
+      Mentions(advice, "so writes with acks=all fail")) {
+    const std::vector<std::string> words = absl::StrSplit(bucket->message, ' ');
+    Try("delete ConfigMap/" + name_ + "-revision");
+    Try("delete Pod/" + words.at(1));
   }
   // Only a Cluster that was recreated may need this advice.
   constexpr std::string_view kTakeOver = "set spec.objectStorage.takeOverFrom to ";

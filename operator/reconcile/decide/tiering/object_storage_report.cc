@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_replace.h"
+#include "operator/api/encode.h"
 #include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/observe/state/omitted_fields.h"
@@ -31,6 +32,28 @@ constexpr StoreProblemKind kStoreProblemKinds[] = {
 const StoreProblemKind* StoreProblemKindOf(const BrokerPage& page) {
   return std::ranges::find(std::begin(kStoreProblemKinds), std::end(kStoreProblemKinds) - 1,
                            std::string_view(page.object_storage_problem->kind), &StoreProblemKind::kind);
+}
+
+// A leader that waits for the bucket keeps all its followers out of sync, so the rolling restart that would correct the bucket
+// waits forever. Only the user may decide to bypass its checks by deleting the Pods. Returns that advice for the next Pod, or an
+// empty text if the rolling restart cannot be in that state.
+std::string OutdatedPodAdvice(const ClusterResource& cluster, const std::vector<PodState>& pods,
+                              const Topology* topology) {
+  const auto lacks_followers = [](const PartitionInfo& partition) {
+    return partition.replicas.size() > 1 && partition.in_sync.size() == 1;
+  };
+  if (topology == nullptr || std::ranges::none_of(topology->partitions, lacks_followers) ||
+      !std::ranges::all_of(pods, &PodState::ready))
+    return "";
+  const k8s::Json wanted = api::EncodeRestartFields(cluster.spec)["objectStorage"];
+  const auto pod = std::ranges::find_if(
+      pods, [&](const PodState& each) { return resources::RecordedObjectStorage(each.settings) != wanted; });
+  if (pod == pods.end()) return "";
+  // With the record of the proven revision, the Pod would return with its former settings.
+  return fmt::format(
+      "Pod {} still uses the former spec.objectStorage. If unavailable partitions block its restart, run "
+      "`kubectl delete configmap {}`, and then delete that Pod. ",
+      pod->name, resources::RevisionRecordName(cluster.meta.name.name));
 }
 
 std::optional<ObjectStorageReport> WorstBrokerProblem(const ClusterResource& cluster,
@@ -98,7 +121,7 @@ std::vector<std::string> PodsWithoutStore(const std::vector<PodState>& pods, res
 }
 
 ObjectStorageReport StoreCondition(const ClusterResource& cluster, const std::vector<PodState>& pods,
-                                   const ObjectStorageFacts& facts) {
+                                   const Topology* topology, const ObjectStorageFacts& facts) {
   if (!cluster.spec.object_storage) return OmissionCondition(cluster, facts);
   const std::vector<std::string> lacking = PodsWithoutStore(pods, resources::Role::kBroker);
   // A broker without object storage cannot load its tiered replicas, so a rolling restart would wait forever
@@ -123,8 +146,10 @@ ObjectStorageReport StoreCondition(const ClusterResource& cluster, const std::ve
     confirmed = confirmed && page != facts.reports.pages.end() &&
                 page->second->object_storage_healthy.value_or(false) && page->second->tiered.remote;
   }
-  if (std::optional<ObjectStorageReport> problem = WorstBrokerProblem(cluster, facts.reports))
+  if (std::optional<ObjectStorageReport> problem = WorstBrokerProblem(cluster, facts.reports)) {
+    problem->message.insert(0, OutdatedPodAdvice(cluster, pods, topology));
     return *std::move(problem);
+  }
   if (!confirmed)
     return {std::nullopt, kReasonNotObserved, "Not all brokers have reported the state of the object store."};
   return {true, kReasonHealthy, fmt::format("The cluster uses {}.", cluster.spec.object_storage->url)};
@@ -177,7 +202,7 @@ ObjectStorageReport ReportObjectStorage(const ClusterResource& cluster, const re
   // password. The exception is the removal of spec.objectStorage, because the spec may be invalid only for
   // lack of the volume that the old URL needs.
   if (!cluster.errors.empty() && cluster.omitted_object_storage.empty()) return {};
-  ObjectStorageReport report = StoreCondition(cluster, LivePods(cluster, live), facts);
+  ObjectStorageReport report = StoreCondition(cluster, LivePods(cluster, live), topology, facts);
   report.secrets = facts.secrets;
   if (const auto& storage = cluster.spec.object_storage) {
     report.status = {storage->url, resources::ArchiveOwner({cluster.meta, cluster.spec, options}),
