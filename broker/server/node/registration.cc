@@ -37,8 +37,10 @@ constexpr absl::Duration kAssignTimeout = absl::Seconds(2);
 // The timeout of one heartbeat attempt. It is short, because Stop() waits for the heartbeat in flight.
 constexpr absl::Duration kAttemptTimeout = absl::Seconds(3);
 constexpr absl::Duration kLeaveInterval = absl::Milliseconds(10);
-// The timeout of a controlled shutdown if no controller responds.
+// The timeout of a controlled shutdown if there is no controller, as in a cluster whose nodes all stop.
 constexpr absl::Duration kMaxControlledShutdownTime = absl::Seconds(1);
+// The timeout if the active controller is silent. It covers the fetch timeout after which this node looks for a successor.
+constexpr absl::Duration kMaxFailoverTime = absl::Seconds(5);
 // The total timeout of a controlled shutdown, during which the controller elects new leaders.
 constexpr absl::Duration kMaxHandOverTime = absl::Seconds(10);
 constexpr int16_t kDirectoryAssignment = 17;  // The feature level of metadata.version 3.7-IV2.
@@ -328,16 +330,20 @@ env::Task<void> Registration::Leave() {
   co_await AssignDirectories(kMaxControlledShutdownTime);
   if (!options_.controlled_shutdown) co_return;
   const env::MonotonicTime began = env_.clock.Now();
+  bool was_silent = false;
   while (env_.clock.Now() < began + kMaxHandOverTime) {
     const StatusOr<HeartbeatResult> heartbeat_result =
         co_await SendHeartbeat(/*want_shut_down=*/true, kMaxControlledShutdownTime);
-    if (!heartbeat_result.ok()) {
+    // A drain can evict the active controller together with this broker, and its address then drops all packets.
+    was_silent = was_silent || absl::IsDeadlineExceeded(heartbeat_result.status());
+    const bool may_retry = was_silent && env_.clock.Now() < began + kMaxFailoverTime;
+    if (!heartbeat_result.ok() && !may_retry) {
       log::Warning("server",
                    "Shutting down without the controller's approval, because the heartbeat failed: {}",
                    Message(heartbeat_result.status()));
       co_return;
     }
-    if (heartbeat_result->should_shut_down) co_return;
+    if (heartbeat_result.ok() && heartbeat_result->should_shut_down) co_return;
     // Each of these heartbeats makes the controller examine all partitions, which delays the shutdown that they ask about.
     co_await controller_.WaitForChange(PollInterval(kLeaveInterval, env_.clock.Now() - began));
   }
