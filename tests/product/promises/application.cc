@@ -196,6 +196,7 @@ env::Task<void> Application::WatchTopic() {
       }
       history_.topic_names[ToString(shape->id)] = options_.topic;
       TopicSettings& topic = history_.topics[options_.topic];
+      topic.has_old_transactions = topic.has_old_transactions || options_.old_protocol;
       topic.partitions = std::max(topic.partitions, partitions_);
       topic.seen_ms = std::min(topic.seen_ms, metadata_.wall_ms());
       if (refreshes++ % kRefreshesForConsumers == 0) {

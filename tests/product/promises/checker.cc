@@ -49,6 +49,8 @@ class Checker {
   void CheckLag(const LagReading& reading);
   // Accepts that `scan` lacks the record, or reports a violation.
   void JudgeLoss(const Write& write, const Scan& scan);
+  // Accepts that a consumer has received the aborted record, or reports a violation with `details`.
+  void JudgeAbortedRecord(const Write& write, const std::string& details);
   // Returns the limit under which the record may be missing at `at_ms`, and sets `cause`. The status is not considered.
   std::optional<Limit> ExcuseOf(const Write& write, int64_t at_ms, const Destruction** cause) const;
   // Returns the fault that may have made a group skip the record, or null.
@@ -256,6 +258,22 @@ void Checker::JudgeLoss(const Write& write, const Scan& scan) {
   }
 }
 
+// With the protocol from before KIP-890, all transactions of a producer share one epoch. If the coordinator loses the end of
+// one transaction, another transaction's commit marker can therefore cover its records.
+void Checker::JudgeAbortedRecord(const Write& write, const std::string& details) {
+  const TopicPartition& partition = write.record->partition;
+  const auto has_lost_outcome = [&](const Destruction& destruction) {
+    return Hits(destruction, kafka::kTransactionStateTopic) && write.sent_ms() <= destruction.at_ms &&
+           destruction.at_ms <= write.sent_ms() + kMaxPauseMs && IsReported(destruction, partition, kNever);
+  };
+  if (h_.topics.at(partition.topic).has_old_transactions &&
+      std::ranges::any_of(h_.destructions, has_lost_outcome)) {
+    result_.limits.insert(kOutcomeDestroyed);
+  } else {
+    Violate("An aborted record is served", details);
+  }
+}
+
 void Checker::CheckServed(const Scan& scan) {
   std::set<RecordId> seen;
   for (const ServedRecord& served : scan.records) {
@@ -270,7 +288,7 @@ void Checker::CheckServed(const Scan& scan) {
       return fmt::format("{}, is served at offset {} at {}", Describe(write), served.offset,
                          Time(scan.began_ms));
     };
-    if (!write.may_be_committed()) Violate("An aborted record is served", details());
+    if (!write.may_be_committed()) JudgeAbortedRecord(write, details());
     const bool repeated = !seen.insert(served.id).second;
     if (!repeated && (write.record->offset < 0 || write.record->offset == served.offset)) continue;
     // A leader that has lost records forgets the sequence numbers, so a retry can be written again.
@@ -345,8 +363,7 @@ bool Checker::CheckDeliveries(const std::string& name, const Group& group) {
     if (partition.topic != group.topic) continue;
     const auto received = group.received_ms.find(id);
     if (received != group.received_ms.end() && !write.may_be_committed())
-      Violate("An aborted record is served",
-              fmt::format("the group {} has received {}", name, Describe(write)));
+      JudgeAbortedRecord(write, fmt::format("the group {} has received {}", name, Describe(write)));
     if (write.sent_ms() < group.from_ms || write.committed_ms() >= group.until_ms) continue;
     if (group.left_at) {
       const auto left = group.left_at->find(partition.partition.value());

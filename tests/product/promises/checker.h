@@ -53,7 +53,8 @@ inline constexpr Limit kBehindDamage = "behind-damage";
 inline constexpr Limit kOnlySetAside = "only-set-aside";
 // A producer has got OUT_OF_ORDER_SEQUENCE_NUMBER after a listed loss.
 inline constexpr Limit kSequenceErrorAfterLoss = "sequence-error-after-loss";
-// The outcome of a transaction was destroyed with the coordinator's log.
+// The outcome of a transaction was destroyed with the coordinator's log. Its committed records may then be missing. With the
+// protocol from before KIP-890, its aborted records may also be served.
 inline constexpr Limit kOutcomeDestroyed = "outcome-destroyed";
 // All volumes were lost without a backup, so the tiered records are out of reach.
 inline constexpr Limit kTieredWithoutBackup = "tiered-without-backup";

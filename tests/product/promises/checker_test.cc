@@ -193,6 +193,23 @@ TEST_F(PromiseCheckerTest, AbortedRecordsAreNeverServed) {
   EXPECT_EQ(Verdict(), "");
 }
 
+TEST_F(PromiseCheckerTest, OnlyAReportedLossOfTheCoordinatorExcusesAnAbortedRecordOfTheOldProtocol) {
+  sim::Transaction& aborted = Write(30'000);
+  aborted.commit = CommitState::kNotRequested;
+  aborted.commit_times = {};
+  h_.topics["orders"].has_old_transactions = true;
+  Destruction& destruction = h_.destructions.emplace_back(
+      Destruction{.at_ms = 31'000, .first_offsets = {{{"__transaction_state", PartitionIndex(0)}, 5}}});
+  EXPECT_EQ(Verdict(), "An aborted record is served");
+  ReportLoss(40'000);
+  EXPECT_EQ(Verdict(), kOutcomeDestroyed);
+  h_.topics["orders"].has_old_transactions = false;
+  EXPECT_EQ(Verdict(), "An aborted record is served");
+  h_.topics["orders"].has_old_transactions = true;
+  destruction.at_ms = 29'000;
+  EXPECT_EQ(Verdict(), "An aborted record is served") << "the record was sent after the loss";
+}
+
 TEST_F(PromiseCheckerTest, DeletedKeysNeverReturn) {
   h_.topics["orders"].compacted = true;
   Write(30'000).records[0].tombstone = true;

@@ -24,6 +24,8 @@ struct TopicSettings {
   bool tiered = false;       // True if the topic has ever been tiered.
   int32_t partitions = 0;    // The most partitions that a client has seen.
   int64_t seen_ms = kNever;  // The time at which a client first saw the topic.
+  // True if its transactions have used the protocol from before KIP-890.
+  bool has_old_transactions = false;
 };
 
 struct ServedRecord {
